@@ -9,6 +9,7 @@ same unity file. So a source only joins others when neither it nor a header that
 """
 
 import os
+import pickle
 import re
 import sys
 from dataclasses import dataclass
@@ -50,35 +51,49 @@ def private_names(code: str) -> dict[str, str]:
     return names
 
 
-class Reader:
-    """Reads sources; `folders` are where their includes in quotes are looked for."""
+@dataclass
+class Scan:
+    """What one file's own text says."""
 
-    def __init__(self, folders: list[str]):
+    includes: list[str]
+    private: dict[str, str]
+    mentioned: set[str]
+
+
+def scan(text: str) -> Scan:
+    code = blank(text)
+    mentioned = set(MENTION.findall(re.sub(r"(?m)^\s*#\s*include.*", "", code)))
+    return Scan(re.findall(r'(?m)^\s*#\s*include\s+"([^"]+)"', text), private_names(code), mentioned)
+
+
+class Reader:
+    """Reads sources; `folders` are where their includes in quotes are looked for. `cached` has earlier scans by file text."""
+
+    def __init__(self, folders: list[str], cached: dict[str, Scan] | None = None):
         self.folders = folders
-        self.codes: dict[str, str] = {}
-        self.mentions: dict[str, set[str]] = {}
+        self.cached = cached or {}
+        self.by_text: dict[str, Scan] = {}
+        self.by_path: dict[str, Scan] = {}
         self.reached: dict[str, set[str]] = {}
 
     def source(self, path: str) -> Sourced:
-        return Sourced(path, self.headers(path), private_names(self.code(path)), self.mentioned(path))
+        return Sourced(path, self.headers(path), self.scan(path).private, self.mentioned(path))
 
-    def code(self, path: str) -> str:
-        if path not in self.codes:
+    def scan(self, path: str) -> Scan:
+        if path not in self.by_path:
             with open(path, encoding="utf-8") as file:
-                self.codes[path] = file.read()
-        return blank(self.codes[path])
+                text = file.read()
+            self.by_path[path] = self.by_text[text] = self.cached.get(text) or scan(text)
+        return self.by_path[path]
 
     def mentioned(self, path: str) -> set[str]:
-        if path not in self.mentions:
-            self.mentions[path] = set(MENTION.findall(re.sub(r"(?m)^\s*#\s*include.*", "", self.code(path))))
-        return self.mentions[path]
+        return self.scan(path).mentioned
 
     def headers(self, path: str) -> set[str]:
         if path not in self.reached:
             self.reached[path] = set()  # ends a circle
-            self.code(path)
             found: set[str] = set()
-            for included in re.findall(r'(?m)^\s*#\s*include\s+"([^"]+)"', self.codes[path]):
+            for included in self.scan(path).includes:
                 for folder in [os.path.dirname(path), *self.folders]:
                     header = os.path.normpath(os.path.join(folder, included))
                     if os.path.exists(header):
@@ -91,7 +106,7 @@ class Reader:
         for name, declared in earlier.private.items():
             if name in later.mentioned and not (declared and later.private.get(name) == declared):
                 return False
-        return not any(self.mentioned(header) & earlier.private.keys() for header in later.headers - earlier.headers)
+        return all(self.mentioned(header).isdisjoint(earlier.private) for header in later.headers - earlier.headers)
 
 
 def join(reader: Reader, paths: list[str], size: int) -> list[list[str]]:
@@ -117,9 +132,21 @@ def write(path: str, text: str) -> None:
         file.write(text)
 
 
+def load_scans(path: str) -> dict[str, Scan]:
+    """The scans of the previous run, unless this script has changed since."""
+    try:
+        if os.path.getmtime(path) > os.path.getmtime(__file__):
+            with open(path, "rb") as file:
+                return pickle.load(file)
+    except (OSError, EOFError, pickle.UnpicklingError):
+        pass
+    return {}
+
+
 def main() -> None:
     output, size = sys.argv[1], int(sys.argv[2])
-    reader = Reader(sys.argv[3:])
+    cache = os.path.join(output, "scans.pickle")
+    reader = Reader(sys.argv[3:], load_scans(cache))
     os.makedirs(output, exist_ok=True)
     for line in sys.stdin.read().split("\n"):
         if not line:
@@ -134,6 +161,8 @@ def main() -> None:
             write(unity, "".join(f'#include "{os.path.relpath(path, output)}"\n' for path in group))
             answer.append(unity)
         print(";".join(answer))
+    with open(cache, "wb") as file:
+        pickle.dump(reader.by_text, file)
 
 
 if __name__ == "__main__":

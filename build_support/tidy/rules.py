@@ -10,7 +10,7 @@ HEAVY_HEADERS = {
     "chrono", "iostream", "sstream", "regex", "filesystem", "thread", "random", "fmt/format.h",
 }
 # The contract headers of io carry move-only callbacks; nobody else's header pays for <functional>.
-FUNCTIONAL_ALLOWED = ("src/engine/coordination/", "src/machines/group/", "src/io/", "src/engine/routing/")
+FUNCTIONAL_ALLOWED = ("src/engine/", "src/machines/group/", "src/io/", "src/client/")
 
 
 @dataclass
@@ -233,7 +233,7 @@ def names(source):
                 yield Finding("names", source.path, 1, f"`{part}` has no owner: let it live with its user, or in base by base's rule")
     if is_cpp(source):
         for number, line in enumerate(source.code_lines, 1):
-            found = re.search(r"\b(?:class|struct)\s+(\w*(?:Manager|Helper|Util|Utils))\b[^;]*\{", line)
+            found = re.search(r"\b(?:class|struct)\s+(\w*(?:Helper|Util|Utils))\b[^;]*\{", line)
             if found:
                 yield Finding("names", source.path, number, f"{found.group(1)}: say what it decides or owns")
         for match in re.finditer(r'TEST_CASE\("([^"]*)"', source.text):

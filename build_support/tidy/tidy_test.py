@@ -28,7 +28,7 @@ FIXTURES = {
     "silent-default": ("src/machines/log/a.cc", "switch (x) { default: break; }\n", "switch (x) { case A: break; }\n"),
     "unordered-iteration": ("src/machines/log/a.cc", "#include <unordered_map>\nstd::unordered_map<int, int> seen;\nfor (auto& [k, v] : seen) g();\n",
                             "#include <map>\nstd::map<int, int> seen;\nfor (auto& [k, v] : seen) g();\n"),
-    "names": ("src/machines/log/a.cc", "class OffsetManager {\n};\n", "class Offsets {\n};\n"),
+    "names": ("src/machines/log/a.cc", "class OffsetHelper {\n};\n", "class Offsets {\n};\n"),
     "words": ("src/machines/log/a.cc", "int high_water_mark;\n", "int high_watermark;\n"),
     "rule-number": ("src/machines/log/a.cc", "// In slices (rule L9).\n", "// In slices: the loop is not held.\n"),
     "unfinished": ("src/machines/log/a.cc", "// TODO later\n", "// TODO(#4) later\n"),
