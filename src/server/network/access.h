@@ -13,6 +13,7 @@ namespace highwater::server {
 struct Principal {
   std::string type = "User";
   std::string name = "ANONYMOUS";
+  bool token_authenticated = false;  // logged in with a delegation token
 };
 
 using Operation = api::AclOperation;
