@@ -59,8 +59,15 @@ highwater_room(server/handlers DEPS foundation/base foundation/compress foundati
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
-highwater_room(client DEPS foundation/base foundation/compress foundation/wire protocol/api protocol/messages protocol/records io link
-  TEST_DEPS io/sim)
+highwater_room(client/cluster DEPS foundation/base foundation/wire protocol/api protocol/messages io link TEST_DEPS io/sim)
+
+highwater_room(client/producer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
+
+highwater_room(client/consumer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
+
+highwater_room(client/admin DEPS client/cluster TEST_DEPS io/sim)
+
+highwater_room(client DEPS client/cluster client/producer client/consumer client/admin TEST_DEPS io/sim)
 highwater_room(client/library DEPS foundation/base foundation/compress foundation/crypto protocol/api protocol/messages protocol/records io io/linux
   link client)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)

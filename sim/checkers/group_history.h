@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/partition_queue.h"
+#include "client/producer/partition_queue.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
 #include "foundation/base/uuid.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "checkers/history.h"
-#include "client/log_dirs.h"
+#include "client/admin/log_dirs.h"
 
 namespace highwater::sim {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/errors.h"
+#include "client/cluster/errors.h"
 #include "foundation/base/time.h"
 
 namespace highwater::sim {

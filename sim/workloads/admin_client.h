@@ -7,8 +7,8 @@
 #include <string>
 
 #include "checkers/rising.h"
-#include "client/admin.h"
-#include "client/cluster.h"
+#include "client/admin/admin.h"
+#include "client/cluster/cluster.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"
 #include "workloads/workload.h"

@@ -3,8 +3,8 @@
 #include <array>
 #include <map>
 
-#include "client/configs.h"
-#include "client/users.h"
+#include "client/admin/configs.h"
+#include "client/admin/users.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

@@ -1,6 +1,6 @@
 #include <fmt/core.h>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "workloads/own_log.h"
 
 namespace highwater::sim {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/admin.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 #include "workloads/reading.h"
 #include "workloads/workload.h"
 

@@ -1,8 +1,8 @@
 #include <string>
 #include <utility>
 
-#include "client/consumer.h"
-#include "client/fetched_records.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/fetched_records.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "client/consumer.h"
-#include "client/group_coordinator.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/group_coordinator.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

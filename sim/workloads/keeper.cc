@@ -4,9 +4,9 @@
 #include <map>
 #include <vector>
 
-#include "client/configs.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/admin/configs.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "protocol/api/internal_topics.h"
 #include "workloads/admin_client.h"
 #include "workloads/reading.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "client/configs.h"
-#include "client/producer.h"
+#include "client/admin/configs.h"
+#include "client/producer/producer.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

@@ -4,8 +4,8 @@
 #include <map>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/group_member.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/group_member.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "checkers/placement.h"
-#include "client/log_dirs.h"
+#include "client/admin/log_dirs.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

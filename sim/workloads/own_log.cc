@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "workloads/reading.h"
 
 namespace highwater::sim {

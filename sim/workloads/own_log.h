@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {

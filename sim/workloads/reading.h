@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/fetched_records.h"
-#include "client/producer.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/fetched_records.h"
+#include "client/producer/producer.h"
 #include "link/call.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"

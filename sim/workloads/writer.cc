@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/admin.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

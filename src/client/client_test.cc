@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
 #include "io/sim/fabric.h"

@@ -1,6 +1,7 @@
-#include "client/settings.h"
-
 #include <doctest/doctest.h>
+
+#include "client/consumer/consumer_settings.h"
+#include "client/producer/producer_settings.h"
 
 namespace highwater::client {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/group_coordinator.h"
+#include "client/consumer/group_coordinator.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "client/cluster.h"
-#include "client/consumer.h"
-#include "client/group_member.h"
+#include "client/cluster/cluster.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/group_member.h"
 #include "client/library/intake.h"
 #include "client/library/settings.h"
 #include "io/reactor.h"

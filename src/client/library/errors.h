@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/errors.h"
+#include "client/cluster/errors.h"
 
 namespace highwater::kafka {
 

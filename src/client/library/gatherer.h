@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "client/library/settings.h"
-#include "client/partition_queue.h"
-#include "client/partitioner.h"
+#include "client/producer/partition_queue.h"
+#include "client/producer/partitioner.h"
 #include "foundation/base/random.h"
 
 namespace highwater::kafka {

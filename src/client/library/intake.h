@@ -14,8 +14,8 @@
 #include <optional>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/fetched_records.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/fetched_records.h"
 #include "foundation/compress/context_shelf.h"
 
 namespace highwater::kafka {

@@ -3,7 +3,7 @@
 
 #include <highwater/client.h>
 
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 
 namespace highwater::kafka {
 

@@ -8,8 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
-#include "client/settings.h"
+#include "client/producer/producer_settings.h"
 #include "foundation/base/nearest_word.h"
 
 namespace highwater::kafka {

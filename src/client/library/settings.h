@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "client/cluster.h"
-#include "client/consumer.h"
-#include "client/group_member.h"
-#include "client/producer.h"
+#include "client/cluster/cluster.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/group_member.h"
+#include "client/producer/producer.h"
 
 namespace highwater::kafka {
 

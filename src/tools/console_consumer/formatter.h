@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "client/fetched_records.h"
+#include "client/consumer/fetched_records.h"
 #include "foundation/base/properties.h"
 #include "tools/frame/refusal.h"
 

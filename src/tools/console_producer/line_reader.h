@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "client/partition_queue.h"
+#include "client/producer/partition_queue.h"
 #include "foundation/base/properties.h"
 #include "tools/frame/refusal.h"
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <limits>
 
-#include "client/fetched_records.h"
+#include "client/consumer/fetched_records.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/traffic/consumer_settings.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "client/fetched_records.h"
+#include "client/consumer/fetched_records.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
 #include "tools/frame/console.h"

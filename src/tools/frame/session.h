@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/cluster.h"
+#include "client/cluster/cluster.h"
 #include "foundation/base/properties.h"
 #include "foundation/wire/reader.h"
 #include "io/linux/linux_reactor.h"

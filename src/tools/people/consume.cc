@@ -6,7 +6,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "client/fetched_records.h"
+#include "client/consumer/fetched_records.h"
 #include "foundation/base/whole_number.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"

@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
 #include "protocol/messages/describe_groups_request.h"

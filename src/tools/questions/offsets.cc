@@ -1,6 +1,6 @@
 #include "tools/questions/offsets.h"
 
-#include "client/errors.h"
+#include "client/cluster/errors.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 

@@ -1,5 +1,6 @@
 #include "tools/traffic/consumer_settings.h"
 
+#include "client/consumer/consumer_settings.h"
 #include "tools/frame/settings.h"
 
 namespace highwater::tools {

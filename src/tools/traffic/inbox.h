@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/group_member.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/group_member.h"
 #include "tools/frame/session.h"
 #include "tools/questions/catalog.h"
 #include "tools/questions/topic_filter.h"

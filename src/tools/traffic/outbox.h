@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/partitioner.h"
-#include "client/producer.h"
+#include "client/producer/partitioner.h"
+#include "client/producer/producer.h"
 #include "tools/frame/session.h"
 #include "tools/traffic/producer_settings.h"
 

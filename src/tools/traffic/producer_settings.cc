@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/producer/producer_settings.h"
 #include "tools/frame/settings.h"
 
 namespace highwater::tools {

@@ -1,7 +1,7 @@
 // What properties of a producer mean for ours. Kafka: ProducerConfig.
 #pragma once
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "foundation/base/properties.h"
 #include "tools/frame/refusal.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/errors.h"
+#include "client/cluster/errors.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/messages/describe_transactions_request.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "client/fetched_records.h"
+#include "client/consumer/fetched_records.h"
 #include "tools/frame/arguments.h"
 #include "tools/frame/console.h"
 #include "tools/frame/words.h"

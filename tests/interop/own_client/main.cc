@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "io/linux/cores.h"
 #include "protocol/records/record_reader.h"
 

@@ -1,0 +1,61 @@
+// The broker that coordinates one group or one transactional id, on a connection that nothing else uses: a join may
+// wait there for minutes. The broker is looked up for the first question, and again after every sign that another
+// broker coordinates the key now. On the cluster's reactor; the cluster must outlive it. Each question is asked once:
+// the caller decides about the next time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/cluster/cluster.h"
+#include "link/call.h"
+
+namespace highwater::client {
+
+// The numbers are those of FindCoordinator.
+enum class CoordinatedKey : std::int8_t { group = 0, transactional_id = 1 };
+
+class Coordinator {
+ public:
+  Coordinator(Cluster& cluster, CoordinatedKey kind, std::string key)
+      : cluster_(&cluster), kind_(kind), key_(std::move(key)) {}
+  Coordinator(const Coordinator&) = delete;
+  Coordinator& operator=(const Coordinator&) = delete;
+
+  Cluster& cluster() { return *cluster_; }
+  const std::string& key() const { return key_; }
+
+  template <class Response, class Request>
+  io::Task<ClientResult<link::Answered<Response>>> ask(Request request, link::CallOptions options) {
+    auto channel = co_await connected();
+    if (!channel.has_value()) co_return std::unexpected(channel.error());
+    auto answer = co_await link::call<Response>(*channel, std::move(request), options);
+    if (!answer.has_value()) {
+      forget();
+      co_return std::unexpected(ClientError::of(answer.error()));
+    }
+    co_return ClientResult<link::Answered<Response>>(std::move(*answer));
+  }
+  // Callers report the error code of every answer here: some codes say that another broker coordinates the key.
+  void heard(api::ErrorCode code);
+  // Hangs up.
+  void forget();
+
+  using Connected = ClientResult<std::shared_ptr<link::Channel>>;
+  io::Task<Connected> connected();
+
+ private:
+  io::Task<ClientResult<io::Address>> find();
+
+  Cluster* cluster_;
+  CoordinatedKey kind_;
+  std::string key_;
+  std::shared_ptr<link::Channel> channel_;
+};
+
+// Errors that pass: the same question may be answered a little later, perhaps by another broker.
+bool is_passing(const ClientError& error);
+
+}  // namespace highwater::client

@@ -1,0 +1,41 @@
+#include "client/consumer/fetched_records.h"
+
+#include "protocol/records/control_records.h"
+
+namespace highwater::client {
+
+bool FetchedRecords::takes(records::BatchView batch) {
+  while (next_aborted_ < fetched_->aborted.size() &&
+         fetched_->aborted[next_aborted_].first_offset <= batch.last_offset())
+    aborting_.insert(fetched_->aborted[next_aborted_++].producer);
+  if (!batch.is_control()) return !batch.is_transactional() || !aborting_.contains(batch.producer_id());
+  records::RecordReader reader(batch, {}, shelf_);
+  const auto marker = reader.next();
+  if (marker && *marker && records::control_type(**marker) == records::ControlType::abort)
+    aborting_.erase(batch.producer_id());
+  return false;
+}
+
+Result<std::optional<FetchedRecord>, records::RecordError> FetchedRecords::next() {
+  for (;;) {
+    if (!reader_) {
+      if (next_batch_ == fetched_->batches.size()) return std::nullopt;
+      batch_.emplace(fetched_->batches[next_batch_++]);
+      if (!takes(*batch_)) continue;
+      reader_.emplace(*batch_, records::ReadLimits{}, shelf_);
+    }
+    const auto record = reader_->next();
+    if (!record) {
+      next_batch_ = fetched_->batches.size();
+      reader_.reset();
+      return std::unexpected(record.error());
+    }
+    if (!*record) {
+      reader_.reset();
+    } else if ((*record)->offset >= fetched_->position) {
+      return FetchedRecord{**record, *batch_};
+    }
+  }
+}
+
+}  // namespace highwater::client

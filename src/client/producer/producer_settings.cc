@@ -1,0 +1,52 @@
+#include "client/producer/producer_settings.h"
+
+#include <algorithm>
+
+namespace highwater::client {
+namespace {
+
+using Why = WrongSetting::Why;
+
+constexpr std::size_t in_flight_with_sequences = 5;
+
+constexpr std::array<std::pair<std::string_view, records::Codec>, 5> codecs = {{{"none", records::Codec::none},
+                                                                                {"gzip", records::Codec::gzip},
+                                                                                {"snappy", records::Codec::snappy},
+                                                                                {"lz4", records::Codec::lz4},
+                                                                                {"zstd", records::Codec::zstd}}};
+constexpr std::array<std::pair<std::string_view, std::int16_t>, 4> acks = {
+    {{"all", -1}, {"-1", -1}, {"0", 0}, {"1", 1}}};
+
+}  // namespace
+
+void read_producer(SettingReader& reader, ProducerOptions& producer) {
+  producer.acks = reader.choice("acks", acks, "all");
+  const bool idempotent = reader.flag("enable.idempotence", producer.acks == -1 ? "true" : "false");
+  if (idempotent && producer.acks != -1)
+    reader.refuse({.key = "enable.idempotence", .value = "true", .why = Why::needs_all_acks, .choices = {}});
+  producer.idempotence = idempotent && producer.acks == -1 ? Idempotence::on : Idempotence::off;
+  const std::int32_t in_flight = reader.int32("max.in.flight.requests.per.connection", 5, 1);
+  producer.limits.in_flight_max = static_cast<std::size_t>(in_flight);
+  if (idempotent && producer.limits.in_flight_max > in_flight_with_sequences)
+    reader.refuse({.key = "max.in.flight.requests.per.connection",
+                   .value = std::to_string(in_flight),
+                   .why = Why::too_many_in_flight,
+                   .choices = {}});
+  producer.transactions.id = reader.text("transactional.id", "");
+  producer.transactions.timeout_ms = reader.int32("transaction.timeout.ms", 60'000);
+  producer.transactions.patience = reader.milliseconds("max.block.ms", 60'000);
+  producer.transactions.backoff = reader.milliseconds("retry.backoff.ms", 100);
+  if (!producer.transactions.id.empty() && !idempotent)
+    reader.refuse(
+        {.key = "transactional.id", .value = producer.transactions.id, .why = Why::needs_idempotence, .choices = {}});
+  producer.codec = reader.choice("compression.type", codecs, "none");
+  producer.levels = {.gzip = reader.int32("compression.gzip.level", -1, -1, 9),
+                     .lz4 = reader.int32("compression.lz4.level", 9, 1, 17),
+                     .zstd = reader.int32("compression.zstd.level", 3, -131'072, 22)};
+  producer.delivery_timeout = Duration::from_ms(reader.int32("delivery.timeout.ms", 120'000));
+  producer.request_timeout_ms = reader.int32("request.timeout.ms", 30'000);
+  producer.backoff_min = reader.milliseconds("retry.backoff.ms", 100);
+  producer.backoff_max = std::max(reader.milliseconds("retry.backoff.max.ms", 1'000), producer.backoff_min);
+}
+
+}  // namespace highwater::client

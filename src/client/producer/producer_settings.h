@@ -1,0 +1,12 @@
+// Reads the settings of a producer, for the library and the tools. Kafka: ProducerConfig.
+#pragma once
+
+#include "client/cluster/settings.h"
+#include "client/producer/producer.h"
+
+namespace highwater::client {
+
+// How records are acknowledged, pressed and tried again; not how they are gathered.
+void read_producer(SettingReader& reader, ProducerOptions& producer);
+
+}  // namespace highwater::client
