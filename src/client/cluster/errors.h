@@ -1,4 +1,6 @@
-// What a client of ours can be told, and what an error code means for a request that changes something.
+// Client errors, and the one classification of error codes. It applies to a response's top-level code and to the code
+// of each topic, partition or group in it. Kafka: the subclasses of RetriableException, and the response handlers of
+// Sender, TransactionManager, FetchCollector, AbstractCoordinator, ConsumerCoordinator and KafkaAdminClient.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +19,39 @@ struct ClientError {
 
   static ClientError of(link::LinkError error) { return {.origin = Origin::link, .link = error}; }
   static ClientError of(api::ErrorCode error) { return {.origin = Origin::broker, .code = error}; }
+  bool is(api::ErrorCode error) const { return origin == Origin::broker && code == error; }
 };
 
 template <class T>
 using ClientResult = Result<T, ClientError>;
+
+// What a client does about an error.
+enum class ErrorAction : std::uint8_t {
+  none,              // the request succeeded
+  retry,             // send it again after a backoff
+  refresh_metadata,  // look up the leader or the controller, then retry
+  find_coordinator,  // look up the coordinator, then retry
+  rejoin,            // the member's generation or epoch is over: join the group again
+  reset_offset,      // apply auto.offset.reset
+  split_batch,       // retry in smaller batches; a single record fails
+  reset_sequence,    // retry with a new producer epoch; in a transaction, abort
+  abort,             // the transaction can only be aborted
+  fail,              // report the error for this request or partition; the client stays usable
+  fatal,             // report the error; this producer or group member cannot continue
+};
+
+// A code without a rule is `fail` or `fatal`, never `none`.
+ErrorAction classify(api::ApiKey api, api::ErrorCode code);
+// A lost connection is `find_coordinator` for requests to a coordinator and `refresh_metadata` for all others.
+ErrorAction classify(api::ApiKey api, const ClientError& error);
+// The rule for APIs without one of their own: none, retry, refresh_metadata, find_coordinator or fail.
+ErrorAction classify(api::ErrorCode code);
+
+// Whether the same request may succeed later.
+constexpr bool is_retriable(ErrorAction action) {
+  return action == ErrorAction::retry || action == ErrorAction::refresh_metadata ||
+         action == ErrorAction::find_coordinator;
+}
 
 // How certain an answer to one attempt to write is (the three-valued outcome of a history).
 enum class Certainty : std::uint8_t {
