@@ -90,10 +90,10 @@ foreach(tool ${tools})
   highwater_room(tools/${tool} DEPS foundation/crypto protocol/api protocol/records machines/configs machines/metadata tools/frame tools/questions
     tools/traffic tools/stored)
 endforeach()
-highwater_room(tools/people DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
+highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
   tools/topics)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
-highwater_room(tools DEPS ${tool_rooms} tools/people)
+highwater_room(tools DEPS ${tool_rooms} tools/cli)
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/quorum

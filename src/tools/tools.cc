@@ -6,6 +6,7 @@
 
 #include "tools/acls/acls.h"
 #include "tools/broker_api_versions/broker_api_versions.h"
+#include "tools/cli/cli.h"
 #include "tools/client_metrics/client_metrics.h"
 #include "tools/cluster/cluster.h"
 #include "tools/configs/configs.h"
@@ -23,7 +24,6 @@
 #include "tools/log_dirs/log_dirs.h"
 #include "tools/metadata_quorum/metadata_quorum.h"
 #include "tools/metadata_shell/metadata_shell.h"
-#include "tools/people/people.h"
 #include "tools/producer_perf_test/producer_perf.h"
 #include "tools/reassign_partitions/reassign_partitions.h"
 #include "tools/topics/topics.h"
@@ -65,7 +65,7 @@ constexpr std::array of_kafka = {
     Tool{"verifiable-consumer", "Read records, and tell what happens as lines of JSON", run_verifiable_consumer},
     Tool{"verifiable-producer", "Write numbers, and tell what happens as lines of JSON", run_verifiable_producer},
 };
-constexpr std::array of_people = {
+constexpr std::array cli_verbs = {
     Tool{"topic", "List, show, make and delete topics", run_topic},
     Tool{"produce", "Write each line of the standard input as a record", run_produce},
     Tool{"consume", "Print the records of a topic", run_consume},
@@ -81,11 +81,11 @@ std::optional<int> run(std::span<const Tool> among, std::string_view verb, std::
 
 }  // namespace
 
-std::span<const Tool> short_verbs() { return of_people; }
+std::span<const Tool> short_verbs() { return cli_verbs; }
 std::span<const Tool> kafka_tools() { return of_kafka; }
 
 std::optional<int> run_verb(std::string_view verb, std::span<const std::string> arguments) {
-  const std::optional<int> status = run(of_people, verb, arguments);
+  const std::optional<int> status = run(cli_verbs, verb, arguments);
   return status ? status : run(of_kafka, verb, arguments);
 }
 

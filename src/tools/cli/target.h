@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
+#include "tools/cli/rows.h"
 #include "tools/frame/arguments.h"
 #include "tools/frame/session.h"
-#include "tools/people/rows.h"
 #include "tools/questions/catalog.h"
 
 namespace highwater::tools {

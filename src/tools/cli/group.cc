@@ -3,11 +3,11 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "tools/cli/cli.h"
+#include "tools/cli/target.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/shown.h"
-#include "tools/people/people.h"
-#include "tools/people/target.h"
 #include "tools/questions/groups.h"
 #include "tools/questions/offsets.h"
 

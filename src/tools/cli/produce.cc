@@ -4,12 +4,12 @@
 #include <array>
 
 #include "protocol/api/internal_topics.h"
+#include "tools/cli/cli.h"
+#include "tools/cli/progress.h"
+#include "tools/cli/target.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/shown.h"
-#include "tools/people/people.h"
-#include "tools/people/progress.h"
-#include "tools/people/target.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/outbox.h"
 #include "tools/traffic/standard_input.h"

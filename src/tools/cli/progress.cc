@@ -1,4 +1,4 @@
-#include "tools/people/progress.h"
+#include "tools/cli/progress.h"
 
 #include <unistd.h>
 

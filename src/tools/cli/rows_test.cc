@@ -1,4 +1,4 @@
-#include "tools/people/rows.h"
+#include "tools/cli/rows.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/people/target.h"
+#include "tools/cli/target.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
