@@ -4,6 +4,7 @@ target_include_directories(doctest_main PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 highwater_room(foundation/base)
 highwater_room(foundation/wire DEPS foundation/base)
+highwater_room(foundation/regex DEPS foundation/base LIBRARIES PkgConfig::PCRE2)
 highwater_room(foundation/crypto DEPS foundation/base LIBRARIES PkgConfig::ISAL PkgConfig::CRYPTO)
 highwater_room(foundation/compress DEPS foundation/base
   LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::LZ4 PkgConfig::ZSTD)
