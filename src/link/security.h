@@ -1,0 +1,20 @@
+// How an outgoing connection is secured: TLS first, then a SASL login. Empty means PLAINTEXT. Copies share their
+// credentials, and may be used on any core.
+#pragma once
+
+#include <memory>
+
+namespace highwater::io::tls {
+class ContextSource;
+}
+
+namespace highwater::link {
+
+class SaslLogin;
+
+struct Security {
+  std::shared_ptr<const io::tls::ContextSource> tls;
+  std::shared_ptr<SaslLogin> sasl;
+};
+
+}  // namespace highwater::link
