@@ -93,6 +93,7 @@ void ClassicGroups::on_join(RequestId request, const Caller& caller, const messa
   ClassicGroup* group = find(what.group_id.view());
   if (group == nullptr) {
     if (!member.empty()) return refuse(request, member, ErrorCode::unknown_member_id);
+    if (book_.find(what.group_id.view()) != nullptr) return refuse(request, "", ErrorCode::inconsistent_group_protocol);
     group = &create(what.group_id.view(), now);
   }
   if (!has_room(*group, member)) {

@@ -148,7 +148,7 @@ std::expected<ConsumerGroups::Found, Refusal> ConsumerGroups::find_or_draft(cons
   if (group == nullptr && !is_joining) {
     return refuse(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
   }
-  if (!is_joining) {
+  if (!is_joining || (group != nullptr && group->is_reserved())) {
     return refuse(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", id));
   }
   std::unique_ptr<ConsumerGroup> draft;

@@ -1,5 +1,6 @@
-// What every kind of group is to offsets, lists and deletion. Two kinds exist: ClassicGroup (members assign partitions
-// among themselves) and ConsumerGroup (the coordinator does, KIP-848). Kafka: org.apache.kafka.coordinator.group.Group.
+// What every kind of group is to offsets, lists and deletion. Two kinds are served: ClassicGroup (members assign
+// partitions among themselves) and ConsumerGroup (the coordinator does, KIP-848). Kafka:
+// org.apache.kafka.coordinator.group.Group.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@ struct Committer {
 
 class Group {
  public:
-  enum class Type : std::uint8_t { classic, consumer };
+  enum class Type : std::uint8_t { classic, consumer, share, streams };
 
   explicit Group(std::string id) : id_(std::move(id)) {}
   virtual ~Group() = default;
@@ -44,6 +45,8 @@ class Group {
 
   const std::string& id() const { return id_; }
   virtual Type type() const = 0;
+  // See ReservedGroup.
+  bool is_reserved() const { return type() == Type::share || type() == Type::streams; }
   // "Stable", "Empty", "PreparingRebalance", "Assigning", ...
   virtual std::string_view state_name() const = 0;
   // "consumer" for groups of consumers; empty for a classic group that only keeps offsets.

@@ -7,6 +7,7 @@
 #include "machines/group/classic_group.h"
 #include "machines/group/consumer_group.h"
 #include "machines/group/limits.h"
+#include "machines/group/reserved_group.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/consumer_group_current_member_assignment_key.h"
 #include "protocol/messages/consumer_group_metadata_key.h"
@@ -41,7 +42,10 @@ std::string_view trimmed(std::string_view text) {
   return text;
 }
 
-std::string_view type_name(Group::Type type) { return type == Group::Type::classic ? "classic" : "consumer"; }
+std::string_view type_name(const Group& group) {
+  if (group.is_reserved()) return group.protocol_type();
+  return group.type() == Group::Type::classic ? "classic" : "consumer";
+}
 
 bool passes(std::string_view value, std::span<const std::string> filter) {
   if (filter.empty()) return true;
@@ -80,6 +84,12 @@ void GroupMachine::on_join(RequestId request, const Caller& caller, const messag
   if (consumer_group(what.group_id.view()) != nullptr) {
     if (classic_.refuse_join(request, what)) return;
     if (consumer_.on_classic_join(request, caller, what, now)) return;
+  }
+  // As in Kafka, an empty streams group gives way to a classic one, which inherits its offsets.
+  const Group* group = book_.find(what.group_id.view());
+  if (group != nullptr && group->type() == Group::Type::streams && what.member_id.empty()) {
+    if (classic_.refuse_join(request, what)) return;
+    end(*group);
   }
   classic_.on_join(request, caller, what, now);
 }
@@ -180,8 +190,8 @@ std::vector<ListGroupsResponse::ListedGroup> GroupMachine::list(std::span<const 
   for (const std::string& type : types) wanted_types.push_back(lower_case(type));
   std::vector<ListGroupsResponse::ListedGroup> listed;
   for (const auto& [id, group] : book_.groups) {
-    if (!passes(type_name(group->type()), wanted_types) || !passes(group->state_name(), wanted_states)) continue;
-    listed.push_back({id, group->protocol_type(), group->state_name(), type_name(group->type())});
+    if (!passes(type_name(*group), wanted_types) || !passes(group->state_name(), wanted_states)) continue;
+    listed.push_back({id, group->protocol_type(), group->state_name(), type_name(*group)});
   }
   return listed;
 }
@@ -203,12 +213,26 @@ void GroupMachine::replay(const coordination::StoredRecord& record) {
       return;
     }
     default:
-      // Share and streams groups of other brokers stay in the log.
       if ((type >= messages::ConsumerGroupMetadataKey::message_key &&
            type <= messages::ConsumerGroupCurrentMemberAssignmentKey::message_key) ||
           type == messages::ConsumerGroupRegularExpressionKey::message_key)
-        consumer_.replay(type, record.key, record.value);
+        return consumer_.replay(type, record.key, record.value);
+      replay_reserved(record);
   }
+}
+
+void GroupMachine::replay_reserved(const coordination::StoredRecord& record) {
+  const std::optional<ReservedKey> key = parse_reserved_key(record.key);
+  if (!key) return;
+  const std::string id(key->group);
+  if (const Group* known = book_.find(id); known == nullptr || known->type() != key->type) {
+    if (!record.value) return;
+    book_.groups[id] = std::make_unique<ReservedGroup>(id, key->type);
+  }
+  auto& group = static_cast<ReservedGroup&>(*book_.find(id));
+  if (record.value) return group.add_key(record.key);
+  group.remove_key(record.key);
+  if (!group.has_keys()) book_.groups.erase(id);
 }
 
 void GroupMachine::replay_marker(ProducerId producer, coordination::TransactionEnd end) {
@@ -219,6 +243,8 @@ void GroupMachine::on_loaded(const metadata::ImageHandle& image, Now now) {
   book_.image = image;
   classic_.on_loaded(now);
   consumer_.on_loaded(now);
+  for (const auto& [id, group] : book_.groups)
+    if (group->is_reserved()) book_.log.warn("{}", unserved_group_warning(group->type(), id));
   next_expiry_ = now.instant + book_.settings.offsets_retention_check_interval;
 }
 
@@ -254,6 +280,7 @@ void GroupMachine::expire_some(Now now) {
     ++at;
     expired_up_to_ = group.id();
     seen += 1 + offsets_.count(group.id());
+    if (group.is_reserved()) continue;
     // Unlike Apache Kafka, we keep an empty group while a new member still has to come back with the id it was given.
     // With a short check interval, that member might otherwise never get in.
     if (offsets_.expire(group, now) && group.is_empty() && !group.has_pending_members()) end(group);

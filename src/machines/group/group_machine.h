@@ -76,6 +76,7 @@ class GroupMachine final : public coordination::Machine {
   const ConsumerGroup* consumer_group(std::string_view id) const;
   ErrorCode delete_group(std::string_view id);
   void end(const Group& group);
+  void replay_reserved(const coordination::StoredRecord& record);
   void expire_some(Now now);
 
   Offsets offsets_{book_, classic_};
