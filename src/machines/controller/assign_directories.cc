@@ -26,7 +26,7 @@ ErrorCode Controller::assign_directory(NodeId broker, const TopicPartition& wher
     return ErrorCode::not_leader_or_follower;
   PartitionShift shift{.target_isr = partition->isr, .directory = PartitionShift::Directory{broker, directory}};
   PartitionRules rules = rules_for(*topic, *partition);
-  rules.election = ElectionRule::clean;
+  if (partition->leader != no_node) rules.election = ElectionRule::clean;
   auto change = change_partition(where, *partition, rules, Electorate{*image_, no_node, no_node}, shift);
   if (change.has_value()) records.push_back(std::move(*change));
   return ErrorCode::none;

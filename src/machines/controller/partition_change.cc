@@ -34,7 +34,15 @@ struct Change {
   std::optional<PartitionShift::Directory> moved;
   messages::PartitionChangeRecord record;
 
-  bool accepts(NodeId node) const { return electorate.accepts(node, partition); }
+  bool accepts(NodeId node) const {
+    if (partition.leader != no_node || !moved.has_value() || moved->broker != node)
+      return electorate.accepts(node, partition);
+    // A broker with a new disk could not lead while its replica was recorded in the old directory. Now it can.
+    PartitionImage after = partition;
+    for (std::size_t i = 0; i < std::min(after.replicas.size(), after.directories.size()); ++i)
+      if (after.replicas[i] == node) after.directories[i] = moved->id;
+    return electorate.accepts(node, after);
+  }
   bool may_lead(NodeId node) const {
     return (contains(isr, node) || (isr.empty() && contains(elr, node))) && accepts(node);
   }
