@@ -34,6 +34,7 @@ std::string offset_checkpoint_text(const OffsetsByName& offsets) {
 }
 
 Result<OffsetsByName> parse_offset_checkpoint(std::string_view text) {
+  if (text.empty()) return OffsetsByName{};  // Apache creates its checkpoints as empty files
   const auto version = whole_number<std::int32_t>(take_line(text));
   if (version != 0) return failure("its first line is not the version 0");
   const auto count = whole_number<std::int64_t>(take_line(text));

@@ -45,8 +45,10 @@ TEST_CASE("an offset checkpoint is read as it was written") {
   CHECK(parse_offset_checkpoint(text) == offsets);
 }
 
+TEST_CASE("an empty offset checkpoint has no entries") { CHECK(parse_offset_checkpoint("") == OffsetsByName{}); }
+
 TEST_CASE("a damaged offset checkpoint is refused") {
-  for (const char* text : {"", "1\n0\n", "0\n", "0\n2\na 0 5\n", "0\n1\na 5\n", "0\n1\na x 5\n", "0\n-1\n"})
+  for (const char* text : {"1\n0\n", "0\n", "0\n2\na 0 5\n", "0\n1\na 5\n", "0\n1\na x 5\n", "0\n-1\n"})
     CHECK_FALSE(parse_offset_checkpoint(text).has_value());
 }
 

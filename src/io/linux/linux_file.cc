@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "io/linux/kernel_errors.h"
+#include "io/linux/pages.h"
 #include "io/linux/sent_file.h"
 
 namespace highwater::io {
@@ -23,7 +24,6 @@ constexpr std::size_t most_on_the_loop = 256 * 1024;
 
 // cachestat(2) of Linux 6.5, which the C library here does not know yet.
 constexpr long cachestat_number = 451;
-constexpr std::uint64_t page_bytes = 4096;
 struct CacheRange {
   std::uint64_t offset;
   std::uint64_t length;
@@ -78,8 +78,8 @@ std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t
     has_cachestat_ = false;  // an older kernel, or a file system without a page cache
     return std::nullopt;
   }
-  const std::uint64_t pages = (offset + length - 1) / page_bytes - offset / page_bytes + 1;
-  if (facts.cached < pages) return std::nullopt;
+  const auto page_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  if (facts.cached < pages_spanned(offset, length, page_bytes)) return std::nullopt;
   Descriptor own(::fcntl(file_->fd(), F_DUPFD_CLOEXEC, 0));
   if (!own.valid()) return std::nullopt;
   return FilePart{std::make_shared<SentFile>(std::move(own)), offset, length};
