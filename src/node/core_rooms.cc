@@ -46,7 +46,8 @@ CoreRooms::CoreRooms(CoreDeps deps)
                      deps_.log.named("org.apache.kafka.coordinator.group.GroupCoordinatorService",
                                      broker_context(deps_.settings, "GroupCoordinator")),
                      deps_.log.named("kafka.coordinator.transaction.TransactionCoordinator",
-                                     broker_context(deps_.settings, "TransactionCoordinator"))},
+                                     broker_context(deps_.settings, "TransactionCoordinator")),
+                     deps_.settings.node_id},
                     coordination_settings(deps_.settings.text)) {}
 
 void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::string cluster_id) {

@@ -7,7 +7,10 @@
 namespace highwater::engine {
 
 CoordinationHost::CoordinationHost(Deps deps, CoordinationSettings settings)
-    : deps_(std::move(deps)), settings_(std::move(settings)), deadlines_(deps_.cores.reactor(deps_.self)) {
+    : deps_(std::move(deps)),
+      settings_(std::move(settings)),
+      deadlines_(deps_.cores.reactor(deps_.self)),
+      requests_(deps_.cores.reactor(deps_.self), [this](const TopicPartition& id) { return is_starting(id); }) {
   deps_.host.set_leadership_listener(this);
   deps_.publisher.subscribe(*this);
 }
@@ -20,6 +23,7 @@ void CoordinationHost::stop() {
   deps_.host.set_leadership_listener(nullptr);
   groups_.clear();
   transactions_.clear();
+  requests_.release_all();
 }
 
 namespace {
@@ -43,6 +47,18 @@ GroupCoordinator* CoordinationHost::find_groups(const TopicPartition& partition)
 
 TxnCoordinator* CoordinationHost::find_transactions(const TopicPartition& partition) {
   return find_in(transactions_, partition);
+}
+
+// Only a partition's first leader counts: after a failover the load may take long, and clients expect to retry.
+bool CoordinationHost::is_starting(const TopicPartition& partition) {
+  if (stopped_) return false;
+  const Coordinator* coordinator = find_groups(partition);
+  if (coordinator == nullptr) coordinator = find_transactions(partition);
+  if (coordinator != nullptr && !coordinator->is_in_first_load()) return false;
+  const metadata::TopicImage* topic = deps_.publisher.image()->find_topic(partition.topic_id);
+  if (topic == nullptr) return true;  // the core that routed the request has newer metadata
+  const metadata::PartitionImage* image = topic->find_partition(partition.index);
+  return image != nullptr && image->leader == deps_.node_id && image->leader_epoch == 0;
 }
 
 void CoordinationHost::configure(CoordinationSettings settings) {

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "engine/coordination/group_coordinator.h"
+#include "engine/coordination/held_requests.h"
 #include "engine/coordination/txn_coordinator.h"
 #include "engine/partition/partition_host.h"
 #include "engine/quorum/metadata_publisher.h"
@@ -27,6 +28,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
     MetadataPublisher& publisher;
     Logger of_groups;
     Logger of_transactions;
+    NodeId node_id;
   };
   CoordinationHost(Deps deps, CoordinationSettings settings);
   ~CoordinationHost();
@@ -37,6 +39,8 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   // Null when this core coordinates none of the groups, or transactional ids, of that partition.
   GroupCoordinator* find_groups(const TopicPartition& partition);
   TxnCoordinator* find_transactions(const TopicPartition& partition);
+  // Client requests pass through here before they look for their coordinator.
+  HeldRequests& requests() { return requests_; }
   void configure(CoordinationSettings settings);
   // Refuses all requests that wait, and every later one. To be called before the partitions are closed.
   void stop();
@@ -47,6 +51,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
 
  private:
   Coordinator::Deps deps_of(const Logger& logger);
+  bool is_starting(const TopicPartition& partition);
 
   Deps deps_;
   CoordinationSettings settings_;
@@ -55,6 +60,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   std::map<TopicPartition, std::unique_ptr<GroupCoordinator>> groups_;
   std::map<TopicPartition, std::unique_ptr<TxnCoordinator>> transactions_;
   bool stopped_ = false;
+  HeldRequests requests_;
 };
 
 }  // namespace highwater::engine

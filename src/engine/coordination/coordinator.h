@@ -44,6 +44,7 @@ class Coordinator : private StateLog::Owner {
   Coordinator& operator=(const Coordinator&) = delete;
 
   void on_image();
+  bool is_in_first_load() const { return state_ == State::loading && life_ == 1; }
   // The partition whose log holds the state.
   Partition& partition() { return partition_; }
 

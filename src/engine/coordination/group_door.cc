@@ -29,9 +29,11 @@ std::vector<StateHome> GroupDoor::homes() const { return all_homes(cores_, *imag
 
 void GroupDoor::look(CoordinationHost& host, const TopicPartition& partition, Look<group::GroupMachine> look,
                      Release refuse) {
-  GroupCoordinator* coordinator = host.find_groups(partition);
-  if (coordinator == nullptr) return refuse(ErrorCode::not_coordinator);
-  coordinator->look(std::move(look), std::move(refuse));
+  host.requests().run(partition, [&host, partition, look = std::move(look), refuse = std::move(refuse)]() mutable {
+    GroupCoordinator* coordinator = host.find_groups(partition);
+    if (coordinator == nullptr) return refuse(ErrorCode::not_coordinator);
+    coordinator->look(std::move(look), std::move(refuse));
+  });
 }
 
 namespace {
@@ -83,15 +85,18 @@ io::Future<Coordinated<Response>> GroupDoor::ask(std::string_view group, const R
       [host = hosts_[home->core], partition = home->partition, kept = std::move(kept),
        caller = std::move(caller)](Reply<Outcome> reply) mutable {
         auto waiter = std::make_unique<Caller<Response>>(std::move(reply));
-        GroupCoordinator* coordinator = host->find_groups(partition);
-        if (coordinator == nullptr) return waiter->refuse(ErrorCode::not_coordinator);
-        if constexpr (std::is_same_v<Request, TxnOffsetCommitRequest>) {
-          const ErrorCode error = coordinator->check_write({kept->producer_id, kept->producer_epoch, caller.guard});
-          if (error != ErrorCode::none) return waiter->refuse(error);
-        }
-        coordinator->ask([&](group::GroupMachine& machine, coordination::RequestId number,
-                             coordination::Now now) { Asking{machine, number, caller, now}.hand_over(*kept); },
-                         std::move(waiter));
+        host->requests().run(partition, [host, partition, kept = std::move(kept), caller = std::move(caller),
+                                         waiter = std::move(waiter)]() mutable {
+          GroupCoordinator* coordinator = host->find_groups(partition);
+          if (coordinator == nullptr) return waiter->refuse(ErrorCode::not_coordinator);
+          if constexpr (std::is_same_v<Request, TxnOffsetCommitRequest>) {
+            const ErrorCode error = coordinator->check_write({kept->producer_id, kept->producer_epoch, caller.guard});
+            if (error != ErrorCode::none) return waiter->refuse(error);
+          }
+          coordinator->ask([&](group::GroupMachine& machine, coordination::RequestId number,
+                               coordination::Now now) { Asking{machine, number, caller, now}.hand_over(*kept); },
+                           std::move(waiter));
+        });
       });
 }
 

@@ -17,9 +17,11 @@ std::vector<StateHome> TxnDoor::homes() const {
 
 void TxnDoor::look(CoordinationHost& host, const TopicPartition& partition, Look<txn::TxnMachine> look,
                    Release refuse) {
-  TxnCoordinator* const coordinator = host.find_transactions(partition);
-  if (coordinator == nullptr) return refuse(ErrorCode::not_coordinator);
-  coordinator->look(std::move(look), std::move(refuse));
+  host.requests().run(partition, [&host, partition, look = std::move(look), refuse = std::move(refuse)]() mutable {
+    TxnCoordinator* const coordinator = host.find_transactions(partition);
+    if (coordinator == nullptr) return refuse(ErrorCode::not_coordinator);
+    coordinator->look(std::move(look), std::move(refuse));
+  });
 }
 
 io::Future<Coordinated<txn::Answer>> TxnDoor::ask(std::string_view transactional_id, txn::Request request) {
@@ -30,10 +32,13 @@ io::Future<Coordinated<txn::Answer>> TxnDoor::ask(std::string_view transactional
       deps_.self, home->core,
       [host = deps_.hosts[home->core], partition = home->partition, id = std::string(transactional_id),
        request = std::move(request)](Reply<Outcome> reply) mutable {
-        TxnCoordinator* const coordinator = host->find_transactions(partition);
-        if (coordinator == nullptr) return reply.complete(std::unexpected(ErrorCode::not_coordinator));
-        coordinator->ask(std::move(id), std::move(request),
-                         [reply = std::move(reply)](Outcome outcome) mutable { reply.complete(std::move(outcome)); });
+        host->requests().run(partition, [host, partition, id = std::move(id), request = std::move(request),
+                                         reply = std::move(reply)]() mutable {
+          TxnCoordinator* const coordinator = host->find_transactions(partition);
+          if (coordinator == nullptr) return reply.complete(std::unexpected(ErrorCode::not_coordinator));
+          coordinator->ask(std::move(id), std::move(request),
+                           [reply = std::move(reply)](Outcome outcome) mutable { reply.complete(std::move(outcome)); });
+        });
       });
 }
 
