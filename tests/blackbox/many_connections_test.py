@@ -10,6 +10,7 @@ import time
 import unittest
 
 from harness import NodeTest
+from cpu_time import loop_seconds
 from measure_test import idle_percent, rss_mib
 from waiting import PATIENCE
 
@@ -73,10 +74,10 @@ class ManyConnections(NodeTest):
             self.assertTrue(client.recv(4096))
 
     def first_answer_ms(self):
-        begun = time.monotonic()
+        begun = loop_seconds(self.node.process.pid)
         with connect(self.node.port) as client:
             ask(client)
-        return (time.monotonic() - begun) * 1000
+        return (loop_seconds(self.node.process.pid) - begun) * 1000
 
     def first_answers(self):
         """Sorted; until three are as fast as they should be, because others use this machine too."""

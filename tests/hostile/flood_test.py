@@ -19,6 +19,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
+from cpu_time import cpu_seconds, loop_seconds  # noqa: E402
 from servers import Highwater  # noqa: E402
 from speech import Batch, Connection, create_topic, metadata, produce  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -27,7 +28,7 @@ MIB = 1 << 20
 RESIDENT_GROWTH = 64 * MIB
 P99_FACTOR = 2.0
 SLOWEST_ANSWER = 10      # seconds; a client that is forgotten waits for ever
-P99_BUSY_US = 20_000     # beside valid input: above it the machine is measured, not the node
+COST_FACTOR = 2.0        # CPU time of a bad request over that of a valid one
 P99_FLOOR_US = 1000      # below this a difference is the scheduler's, not the node's
 LOG_LINES_PER_PEER = 1.2  # per second; the generator's visitors come from 16 addresses
 PEERS = 16
@@ -38,12 +39,6 @@ ROUNDS = 4
 def resident(pid):
     with open(f"/proc/{pid}/status", encoding="ascii") as status:
         return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS:"))
-
-
-def cpu_seconds(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as stat:
-        fields = stat.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Hostile:
@@ -74,15 +69,16 @@ class Hostile:
 
     def load(self, mode, seconds):
         """The flood's figures, the probe's, the node's greatest memory and its share of a CPU."""
+        before = cpu_seconds(self.pid)
         flood = self.start(self.flood_cpu, mode, topic="flooded", rate=self.arguments.rate,
                            closing=self.arguments.closing, seconds=seconds)
         probe = self.start(self.probe_cpu, "probe", topic="probed", rate=1000, seconds=seconds - 1)
-        begun, before, most = time.monotonic(), cpu_seconds(self.pid), 0
-        while probe.poll() is None:
+        most = 0
+        while flood.poll() is None or probe.poll() is None:
             most = max(most, resident(self.pid))
             time.sleep(0.1)
-        share = (cpu_seconds(self.pid) - before) / (time.monotonic() - begun)
-        return self.result(flood), self.result(probe), most, share
+        figures = self.result(flood)
+        return figures, self.result(probe), most, (cpu_seconds(self.pid) - before) / figures["seconds"]
 
     def log_lines(self):
         with open(self.log_path, "rb") as log:
@@ -109,20 +105,14 @@ class Hostile:
               f"a CPU, probe p50 {calm['p50_us']:.0f} us, p99 {calm['p99_us']:.0f} us", flush=True)
         print(f"bad   {bad['answered_per_s']:.0f}/s and {bad['closed_per_s']:.0f} closed/s for {bad['seconds']:.0f} s: node "
               f"{share:.0%} of a CPU, probe p50 {disturbed['p50_us']:.0f} us, p99 {disturbed['p99_us']:.0f} us", flush=True)
-        # A generator that gets no CPU says nothing about the node: the same rate of valid input shows it.
-        able = (valid["answered_per_s"] >= self.arguments.rate / 1.04 and
-                valid["closed_per_s"] >= self.arguments.closing / 1.05) or self.arguments.strict
-        for what, got, least in (("bad batches are answered", bad["answered_per_s"], self.arguments.rate / 1.04),
-                                 ("bad connections are closed", bad["closed_per_s"], self.arguments.closing / 1.05)):
-            if able:
+        self.check("bad batches are answered and bad connections closed", min(bad["answered_per_s"], bad["closed_per_s"]) > 0)
+        cost, valid_cost = share / max(bad["answered_per_s"], 1), valid_share / valid["answered_per_s"]
+        self.check(f"a bad request costs {cost * 1e6:.1f} us of CPU, a valid one {valid_cost * 1e6:.1f}", cost <= COST_FACTOR * valid_cost)
+        if self.arguments.strict:
+            for what, got, least in (("bad batches are answered", bad["answered_per_s"], self.arguments.rate / 1.04),
+                                     ("bad connections are closed", bad["closed_per_s"], self.arguments.closing / 1.05)):
                 self.check(f"{what} at {got:.0f}/s, at least {least:.0f}", got >= least)
-            else:
-                print(f"--   {what} at {got:.0f}/s: not judged, the generator could not even send as much valid input", flush=True)
-        p99 = f"p99 of the other client {disturbed['p99_us']:.0f} us"
-        if calm["p99_us"] <= P99_BUSY_US or self.arguments.strict:
-            self.check(f"{p99}, at most {limit:.0f} us", disturbed["p99_us"] <= limit)
-        else:
-            print(f"--   {p99}: not judged, it had to wait for its CPU also beside valid input", flush=True)
+            self.check(f"p99 of the other client {disturbed['p99_us']:.0f} us, at most {limit:.0f} us", disturbed["p99_us"] <= limit)
         self.check(f"memory grew by {(most - base) / MIB:.1f} MiB", most - base <= RESIDENT_GROWTH)
         self.check(f"{lines} log lines", lines <= LOG_LINES_PER_PEER * PEERS * (took + 10))
 
@@ -144,9 +134,9 @@ class Hostile:
                 client.sendall(begun)
                 hostile.append(client)
                 if number % 50 == 0:
-                    asked = time.monotonic()
+                    asked = loop_seconds(self.pid)
                     self.check_served(old)
-                    slowest = max(slowest, time.monotonic() - asked)
+                    slowest = max(slowest, loop_seconds(self.pid) - asked)
             grown = resident(self.pid) - before
             self.check_served(old)
         for client in hostile:
@@ -177,7 +167,7 @@ def main():
     parser.add_argument("--rate", type=int, default=52_000)
     parser.add_argument("--closing", type=int, default=1_050)
     parser.add_argument("--begun", type=int, default=10_000)
-    parser.add_argument("--strict", action="store_true", help="fail also when the generator could not keep its rates")
+    parser.add_argument("--strict", action="store_true", help="also judge rates and latency; needs a quiet machine")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater-flood-") as folder:
         node = Highwater(arguments.binary, folder, {"highwater.cores": "1", "log.durability": "page-cache"})

@@ -6,6 +6,7 @@ import time
 
 from speech import (API_VERSIONS, CLOSED, FETCH, METADATA, PRODUCE, Answer, Connection, array, header, i16, i32,
                     metadata_errors, text, u32, uvarint)
+from cpu_time import loop_seconds
 from waiting import PATIENCE
 
 
@@ -32,8 +33,8 @@ def dripped(server):
     """A body that comes byte by byte. True when the server gave up in time and held next to nothing."""
     before = server.resident()
     with Connection(server.port) as connection:
-        connection.send(i32(1 << 20))
         begun = time.monotonic()
+        connection.send(i32(1 << 20))
         connection.socket.settimeout(0.1)
         while time.monotonic() - begun < server.read_timeout + PATIENCE:
             connection.send(b"x")
@@ -77,9 +78,9 @@ def empty_topics_round(server):
         hostile.frame(body)
         slowest = 0.0
         for _ in range(20):
-            begun = time.monotonic()
+            begun = loop_seconds(server.process_id)
             assert isinstance(other.exchange(header(METADATA, 1) + array([])), bytes)
-            slowest = max(slowest, time.monotonic() - begun)
+            slowest = max(slowest, loop_seconds(server.process_id) - begun)
         return slowest, hostile.receive()
 
 

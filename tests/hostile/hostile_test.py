@@ -29,7 +29,7 @@ class Target:
     """A server as the cases see it."""
 
     read_timeout = 4.0  # highwater.request.read.timeout.ms
-    pause_limit = 1.0   # seconds that another client may wait
+    pause_limit = 1.0   # seconds of the event loop's CPU time that another client may wait
 
     def __init__(self, port, process_id=None, log_path=None):
         self.port, self.process_id, self.log_path = port, process_id, log_path
@@ -125,6 +125,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="highwater-hostile-") as folder:
         node = Highwater(arguments.binary, folder, {
             "highwater.request.read.timeout.ms": str(int(Target.read_timeout * 1000)),
+            "highwater.cores": "1",
             "log.cleaner.enable": "false",
             **groups.SETTINGS,
         })

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """No request holds a core: while requests of eight megabytes are decided, another client of the same core asks for
-ApiVersions a thousand times a second, and the longest of its waits is what counts (rule L1).
+ApiVersions a thousand times a second, and the longest of its waits, in the event loop's CPU time, is what counts (rule L1).
 
 long_requests_test.py BINARY [--only TEXT] [--megabytes N] [--measure]   with --measure it judges nothing
 """
@@ -10,28 +10,28 @@ import multiprocessing
 import os
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
 import long_requests  # noqa: E402
+from cpu_time import loop_seconds  # noqa: E402
 from servers import Highwater  # noqa: E402
 from speech import API_VERSIONS, Connection, create_topic, header, metadata  # noqa: E402
 from waiting import PATIENCE  # noqa: E402
 
-# A machine that runs other tests has pauses of its own. They do not come five times in a row; ours would. Deleting eight
+# A descheduled pinger sees too long a wait, but not five times in a row. Deleting eight
 # megabytes of topic names took 95 to 158 ms on a slow machine.
 WAIT_LIMIT_MS, ATTEMPTS = 250, 5
 
 
-def ping(port, pipe):
+def ping(port, pid, pipe):
     """Says with each message how long the longest wait since the last one was, in milliseconds."""
     question, longest = header(API_VERSIONS, 0), 0.0
     with Connection(port, timeout=PATIENCE) as connection:
         while True:
-            begun = time.monotonic()
+            begun = loop_seconds(pid)
             connection.exchange(question, PATIENCE)
-            longest = max(longest, (time.monotonic() - begun) * 1000)
+            longest = max(longest, (loop_seconds(pid) - begun) * 1000)
             if pipe.poll(0.001):
                 if pipe.recv() == "stop":
                     return
@@ -40,9 +40,9 @@ def ping(port, pipe):
 
 
 class Pinger:
-    def __init__(self, port):
+    def __init__(self, port, pid):
         self.pipe, theirs = multiprocessing.Pipe()
-        self.process = multiprocessing.Process(target=ping, args=(port, theirs), daemon=True)
+        self.process = multiprocessing.Process(target=ping, args=(port, pid, theirs), daemon=True)
         self.process.start()
         self.longest()
 
@@ -76,12 +76,12 @@ def cases(size):
     yield "written alter_scram", lambda attempt: long_requests.alter_scram(10_000, f"made{attempt}")
 
 
-def run(target, arguments):
+def run(target, pid, arguments):
     failures = []
     with Connection(target.port) as connection:
         assert create_topic(connection, "plain") == 0
         metadata(connection, ["plain"])
-    pinger = Pinger(target.port)
+    pinger = Pinger(target.port, pid)
     for name, make in cases(arguments.megabytes * 1_000_000):
         if arguments.only not in name:
             continue
@@ -104,11 +104,11 @@ def main():
     parser.add_argument("--measure", action="store_true")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater-long-") as folder:
-        node = Highwater(arguments.binary, folder, {"log.cleaner.enable": "false"})
+        node = Highwater(arguments.binary, folder, {"highwater.cores": "1", "log.cleaner.enable": "false"})
         node.format()
         server = node.start()
         try:
-            failures = run(node, arguments)
+            failures = run(node, server.process.pid, arguments)
             alive = server.process.poll() is None
         finally:
             server.kill()

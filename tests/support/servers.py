@@ -10,34 +10,37 @@ import time
 from waiting import PATIENCE
 
 
-def free_port():
-    """Below the ports that the system gives to connections going out, so that none takes it before a server does."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
-        first_given = int(file.read().split()[0])
-    while True:
-        port = random.randrange(min(10_000, first_given - 1), first_given)
+RESERVATIONS = []
+
+
+def reserve(port):
+    """Claims a free port for this process. Tests run in parallel, and a port is unbound while its server is down."""
+    claim = socket.socket(socket.AF_UNIX)
+    try:
+        claim.bind(f"\0highwater-test-port-{port}")
         with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            return port
+            probe.bind(("127.0.0.1", port))
+    except OSError:
+        claim.close()
+        return False
+    RESERVATIONS.append(claim.detach())
+    if len(RESERVATIONS) > 200:  # long runs must not use up their descriptors
+        os.close(RESERVATIONS.pop(0))
+    return True
 
 
 def free_ports(count):
-    """The first of so many in a row."""
+    """The first of `count` consecutive ports, below the ephemeral range so that no outgoing connection takes one."""
+    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
+        end = int(file.read().split()[0]) - count + 1
     while True:
-        first = free_port()
-        probes = [socket.socket() for _ in range(count)]
-        try:
-            for port, probe in enumerate(probes, first):
-                probe.bind(("127.0.0.1", port))
+        first = random.randrange(10_000 if end > 11_000 else min(1024, end // 2), end)
+        if all(reserve(port) for port in range(first, first + count)):
             return first
-        except OSError:
-            continue
-        finally:
-            for probe in probes:
-                probe.close()
+
+
+def free_port():
+    return free_ports(1)
 
 
 def write_config(path, data_dirs, port, controller_port, extra=None):
