@@ -8,7 +8,7 @@ export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 
-.PHONY: help setup build run demo test dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb package-test clean
+.PHONY: help setup build run demo test test-full test-parsers lint dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -25,8 +25,19 @@ run: build ## build, start `highwater dev`, say what to do next
 demo: build ## three nodes, the package index streamed in, `kill -9` of a leader: watch what happens
 	@python3 demo/demo.py
 
-test: setup ## build two trees, run everything that gates a change
-	@build_support/test.sh
+test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=engine/storage or ONLY=kcat runs one
+	@build_support/test.sh "$(ONLY)"
+
+test-full: ## all of that, linters, sanitizers on every module, 200 simulator seeds and the full interop matrix
+	@$(MAKE) --no-print-directory -j1 test lint asan sim interop SEEDS=200 ONLY=
+
+test-parsers: setup ## ASan and UBSan on the modules that parse outside input
+	@build_support/build.sh asan-quick parser_tests
+	@ctest --test-dir build/asan-quick -L parser -j $(JOBS) --no-tests=error
+
+lint: python ## ruff, mypy and clang-tidy
+	@build_support/build.sh release all
+	@python3 build_support/tidy/clang_tidy.py build/release
 
 dev: setup ## quick tree (-O0) with all tests, run the unit tests
 	@build_support/build.sh dev all
@@ -40,8 +51,8 @@ tsan: setup ## TSan tree, run the units
 	@build_support/build.sh tsan all
 	@ctest --test-dir build/tsan -L unit -j $(JOBS)
 
-tidy: setup ## floors, our linter, clang-format, clang-tidy; then the house in figures
-	@build_support/build.sh dev generated
+tidy: setup ## layer rules, our linter, clang-format, clang-tidy; then code size by module
+	@build_support/build.sh dev all
 	@build_support/tidy/run.sh
 
 python: setup ## ruff and mypy over our Python; both come from PyPI once

@@ -10,6 +10,7 @@ started=$SECONDS
 if [ ! -f "build/$preset/build.ninja" ]; then
   cmake --preset "$preset" > "$log" 2>&1 || { cat "$log"; exit 1; }
 fi
+python3 -B build_support/stale_outputs.py "build/$preset"
 
 # Reads ninja's lines `[done/all] step`. A terminal gets one line that changes, anything else a line every ten seconds.
 show_progress() {

@@ -99,7 +99,7 @@ highwater_room(tools DEPS ${tool_rooms} tools/cli)
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/quorum
   node/config)
-highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/quorum node/config)
+highwater_room(node/init DEPS foundation/base protocol/records machines/configs machines/group io/linux engine/quorum node/config)
 highwater_room(node/process DEPS foundation/base io/linux engine/quorum node/config node/format node LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
@@ -121,3 +121,6 @@ endforeach()
 if(NOT HIGHWATER_SANITIZE)
   target_link_libraries(highwater PRIVATE PkgConfig::JEMALLOC)
 endif()
+
+highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
+  node/config tools/frame)

@@ -6,9 +6,10 @@ add_test(NAME tidy_rules COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/tidy/
 add_test(NAME format COMMAND ${CMAKE_SOURCE_DIR}/build_support/tidy/format.sh)
 add_test(NAME schema_compiler COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/schema_compiler/compiler_test.py)
 add_test(NAME unity_files COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/unity_test.py)
+add_test(NAME system_update COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/stale_outputs_test.py)
 add_test(NAME another_llvm_beside_ours COMMAND ${CMAKE_SOURCE_DIR}/build_support/cmake/archiver_test.sh)
 add_test(NAME differential_comparison COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/differential/normal_test.py)
-set_tests_properties(tidy tidy_rules format schema_compiler unity_files another_llvm_beside_ours differential_comparison
+set_tests_properties(tidy tidy_rules format schema_compiler unity_files system_update another_llvm_beside_ours differential_comparison
                      PROPERTIES LABELS guard TIMEOUT 600)
 
 # A room whose code calls upwards does not link (build_support/cmake/rooms.cmake makes this test for every room).
@@ -29,7 +30,7 @@ add_executable(endurance endurance/main.cc)
 target_link_libraries(endurance PRIVATE client_library)
 add_test(NAME endurance COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/endurance/endurance.py --seconds 10 --rate 500
          --binary $<TARGET_FILE:highwater> --program $<TARGET_FILE:endurance>)
-set_tests_properties(endurance PROPERTIES LABELS blackbox TIMEOUT 1200 RUN_SERIAL TRUE)
+set_tests_properties(endurance PROPERTIES LABELS blackbox TIMEOUT 1200)
 add_executable(own_client interop/own_client/main.cc)
 target_link_libraries(own_client PRIVATE client io_linux)
 add_subdirectory(blackbox)
@@ -39,4 +40,6 @@ add_test(NAME hostile_flood COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/fl
          $<TARGET_FILE:highwater> $<TARGET_FILE:flood> --seconds 8)
 add_test(NAME hostile_long_requests COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/long_requests_test.py
          $<TARGET_FILE:highwater>)
-set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200 RUN_SERIAL TRUE)
+set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200)
+add_custom_target(blackbox_programs)
+add_dependencies(blackbox_programs highwater highwater_client endurance flood)

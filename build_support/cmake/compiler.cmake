@@ -14,6 +14,16 @@ add_compile_options(
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 add_link_options(-fuse-ld=lld)
 
+# Release objects hold machine code beside their LLVM bitcode. Only the programs that ask for it are optimized again at link
+# time; the many test programs link the machine code, in a fraction of a second each.
+add_compile_options($<$<CONFIG:Release>:-ffat-lto-objects>)
+function(highwater_link_time_optimize)
+  foreach(target ${ARGN})
+    target_link_options(${target} PRIVATE $<$<CONFIG:Release>:-ffat-lto-objects>
+      $<$<CONFIG:Release>:-Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/lto-cache>)
+  endforeach()
+endfunction()
+
 option(HIGHWATER_PLANTS "bugs on purpose, for sim/planted.sh only" OFF)
 if(HIGHWATER_PLANTS)
   add_compile_definitions(HIGHWATER_PLANTS)

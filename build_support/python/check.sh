@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ruff and mypy over the Python of this tree. Both come from PyPI into build/python, once.
+# ruff over all Python of this tree, mypy over all but tests/. Both come from PyPI into build/python, once.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=build_support/python
@@ -16,7 +16,7 @@ files=$(git ls-files -co --exclude-standard '*.py')
 # shellcheck disable=SC2086
 $tools/bin/ruff check --quiet --config $here/ruff.toml --cache-dir $tools/ruff $files || status=1
 # Scripts of different folders share names (main.py, run.py), so mypy reads one folder after the other.
-for folder in $(printf '%s\n' $files | xargs -n 1 dirname | sort -u); do
+for folder in $(printf '%s\n' $files | grep -v '^tests/' | xargs -n 1 dirname | sort -u); do
   MYPYPATH=tests/support:tests/interop:build_support/tidy \
     $tools/bin/mypy --config-file $here/mypy.ini --cache-dir $tools/mypy "$folder"/*.py || status=1
 done

@@ -5,6 +5,6 @@ cd "$(dirname "$0")/../.."
 status=0
 python3 build_support/tidy/tidy.py . || status=1
 build_support/tidy/format.sh || status=1
-build_support/tidy/clang_tidy.sh build/dev || status=1
+python3 build_support/tidy/clang_tidy.py build/dev || status=1
 python3 build_support/tidy/house.py . build/dev
 exit $status
