@@ -22,6 +22,8 @@
 #include "node/directory_watch.h"
 #include "node/listening.h"
 #include "node/node_log.h"
+#include "node/partition_alerts.h"
+#include "node/tiered_topics.h"
 #include "server/handlers/handlers.h"
 
 namespace highwater::node {
@@ -116,6 +118,7 @@ struct Node::Body {
   std::vector<std::unique_ptr<CoreRooms>> rooms;  // by core; none on a node that is no broker
   std::optional<engine::BrokerLifecycle> lifecycle;
   std::optional<Checkpoints> checkpoints;
+  std::optional<PartitionAlerts> partition_alerts;
   std::optional<DirectoryWatch> directory_watch;
   std::optional<io::Promise<std::string>> mourner;  // of whoever waits in failed()
   std::optional<std::string> failed;                // when nobody waited yet
@@ -373,6 +376,8 @@ io::Task<Result<void>> Node::Body::start_broker() {
   broker.listeners = broker_listeners(settings, listeners);
   broker.rack = settings.rack;
   for (std::size_t i = 0; i < first_away(); ++i) broker.directories.push_back(log_directories[i].id);
+  auto untiered = check_no_tiered_replicas(*publisher().image(), settings.node_id);
+  if (!untiered) co_return untiered;
   auto found = co_await directories->open();
   if (!found) co_return std::unexpected(found.error());
   broker.previous_epoch = directories->previous_broker_epoch().value_or(-1);
@@ -483,6 +488,8 @@ io::Task<Result<void>> Node::start() {
   if (done) body.make_quorum();
   if (done && body.settings.is_controller) done = body.serve_controllers();
   if (done) done = co_await body.quorum->start();
+  if (done)
+    body.partition_alerts.emplace(body.publisher(), body.settings.node_id, body.log.named("state.change.logger"));
   if (done && body.settings.is_broker) done = co_await body.listen();
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
@@ -503,6 +510,7 @@ io::Task<Result<void>> Node::stop() {
   if (body.loaded) closed = co_await body.close_partitions(epoch);
   if (body.controller_listeners) co_await body.controller_listeners->stop();
   if (body.quorum) co_await body.quorum->stop();
+  body.partition_alerts.reset();
   body.lifecycle.reset();
   body.controller_listeners.reset();
   co_await body.destroy_rooms();

@@ -214,7 +214,8 @@ Result<void> check_unbuilt(const ConfigReader& config) {
   return require(
       !config.boolean("remote.log.storage.system.enable"),
       "remote.log.storage.system.enable asks for tiered storage, but this version of Highwater has none yet: "
-      "what other nodes have moved to remote storage could not be read. Take the key out to run the node so");
+      "what other nodes have moved to remote storage could not be read. Remove the key only if no topic with "
+      "remote.storage.enable=true has a replica on this node");
 }
 
 Result<void> check_security(const BrokerSettings& settings) {

@@ -245,6 +245,19 @@ class DevCluster {
 
 }  // namespace
 
+int nodes_of_stored_quorum(const DevOptions& options) {
+  const engine::MetaProperties first = properties_of(options.data);
+  // A node that began alone has a random directory id, and stays the only voter.
+  if (!first.cluster_id || first.directory_id != directory_id(*first.cluster_id, 1)) return 0;
+  int nodes = 1;
+  constexpr int nodes_max = 9;
+  for (int number = 2; number <= nodes_max; ++number) {
+    const configs::ConfigMap preset = dev_member(options.data, options.port, options.listen, {number, nodes_max});
+    if (properties_of(preset.at("log.dirs")).cluster_id == first.cluster_id) nodes = number;
+  }
+  return nodes;
+}
+
 ExitStatus run_dev_cluster(const DevOptions& options) {
   const int last = UINT16_MAX - DevMember{1, options.nodes}.ports() + 1;
   if (options.port == 0 || options.port > last) {

@@ -11,4 +11,7 @@ namespace highwater::node {
 // To be called before this process has a thread.
 ExitStatus run_dev_cluster(const DevOptions& options);
 
+// The number of nodes whose data is at `options.data` and beside it; 0 unless they were created together.
+int nodes_of_stored_quorum(const DevOptions& options);
+
 }  // namespace highwater::node

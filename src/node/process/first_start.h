@@ -31,4 +31,10 @@ struct FirstStart {
 io::Task<Result<void>> format_when_empty(io::Reactor& reactor, const configs::BrokerSettings& settings,
                                          FirstStart first, Logger log);
 
+// For `server --format-empty`: formats as above, unless the service has run on one of these directories before. Then
+// empty means lost or not mounted, and the start fails. The directories are recorded in `state_directory` (systemd's
+// StateDirectory); without one, a warning is all that can be given.
+io::Task<Result<void>> format_on_first_start(io::Reactor& reactor, const configs::BrokerSettings& settings,
+                                             std::string state_directory, Logger log);
+
 }  // namespace highwater::node

@@ -128,10 +128,11 @@ class NodeProcess final : public SignalListener {
 
   io::Task<void> start(const Manner& manner) {
     Result<void> outcome;
-    if (manner.formats_empty == FormatsEmpty::any ||
-        (manner.formats_empty == FormatsEmpty::whole_cluster && is_whole_cluster(config_.settings)))
-      outcome =
-          co_await format_when_empty(reactor_, config_.settings, manner.first, log_.named("kafka.server.StorageTool"));
+    const Logger log = log_.named("kafka.server.StorageTool");
+    if (manner.formats_empty == FormatsEmpty::any)
+      outcome = co_await format_when_empty(reactor_, config_.settings, manner.first, log);
+    if (manner.formats_empty == FormatsEmpty::whole_cluster && is_whole_cluster(config_.settings))
+      outcome = co_await format_on_first_start(reactor_, config_.settings, supervisor_.state_directory(), log);
     if (outcome) outcome = co_await node_.start();
     started_.emplace(std::move(outcome));
   }
@@ -241,6 +242,13 @@ ExitStatus load_and_run(const ConfigSources& sources, const LogOptions& log, con
 }  // namespace
 
 ExitStatus run_dev(const DevOptions& options) {
+  if (const int stored = nodes_of_stored_quorum(options); options.nodes < 3 && stored >= 3) {
+    fmt::print(
+        stderr,
+        "highwater: {0} belongs to a cluster of {1} nodes: start it with --nodes {1}, or choose another --data\n",
+        options.data, stored);
+    return ExitStatus::error;
+  }
   if (options.nodes > 1) return run_dev_cluster(options);
   const Manner manner{.formats_empty = FormatsEmpty::any, .first = {}, .tells_first_steps = true};
   return load_and_run({dev_preset(options.data, options.port, options.listen), "", options.overrides}, options.log,

@@ -33,6 +33,8 @@ std::optional<std::int64_t> number_in(std::string_view text) {
 Supervisor Supervisor::from_environment() {
   Supervisor supervisor;
   supervisor.socket_ = take_variable("NOTIFY_SOCKET");
+  const std::string state_directories = take_variable("STATE_DIRECTORY");
+  supervisor.state_directory_ = state_directories.substr(0, state_directories.find(':'));
   const auto patience = number_in(take_variable("WATCHDOG_USEC"));
   const std::string meant = take_variable("WATCHDOG_PID");
   const bool is_meant = meant.empty() || number_in(meant) == getpid();

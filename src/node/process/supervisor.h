@@ -24,6 +24,8 @@ class Supervisor {
   void tell_alive() const { send("WATCHDOG=1", Patience::none); }
   // After how long without tell_alive() it ends the process.
   std::optional<Duration> patience() const { return patience_; }
+  // The first StateDirectory= of the unit; empty without one.
+  const std::string& state_directory() const { return state_directory_; }
 
  private:
   enum class Patience : std::uint8_t { none, a_second };
@@ -31,6 +33,7 @@ class Supervisor {
 
   std::string socket_;  // a path, or "@name" without a file; "" when there is no supervisor
   std::optional<Duration> patience_;
+  std::string state_directory_;
 };
 
 }  // namespace highwater::node

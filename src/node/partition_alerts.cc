@@ -1,0 +1,56 @@
+#include "node/partition_alerts.h"
+
+#include <utility>
+
+#include "node/tiered_topics.h"
+
+namespace highwater::node {
+
+PartitionAlerts::PartitionAlerts(engine::MetadataPublisher& publisher, NodeId node, Logger log)
+    : publisher_(publisher), node_(node), log_(std::move(log)) {
+  publisher_.subscribe(*this);
+}
+
+PartitionAlerts::~PartitionAlerts() { publisher_.unsubscribe(*this); }
+
+void PartitionAlerts::on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) {
+  for (const auto& [id, change] : delta.topics()) {
+    const metadata::TopicImage* topic = image->find_topic(id);
+    if (topic == nullptr) continue;
+    if (const metadata::TopicImage* before = delta.base()->find_topic(id))
+      report_unclean_elections(*before, *topic, change);
+    report_if_newly_tiered(*delta.base(), *image, *topic);
+  }
+  for (const metadata::ConfigResource& resource : delta.configs()) {
+    if (resource.type != metadata::ResourceType::topic) continue;
+    const metadata::TopicImage* topic = image->find_topic(resource.name);
+    if (topic != nullptr && !delta.topics().contains(topic->id)) report_if_newly_tiered(*delta.base(), *image, *topic);
+  }
+}
+
+void PartitionAlerts::report_unclean_elections(const metadata::TopicImage& before, const metadata::TopicImage& topic,
+                                               const metadata::TopicChange& change) const {
+  for (const std::int32_t index : change.partitions) {
+    const metadata::PartitionImage* was = before.find_partition(index);
+    const metadata::PartitionImage* now = topic.find_partition(index);
+    if (was == nullptr || now == nullptr || now->leader == no_node || now->leader == was->leader) continue;
+    if (now->leader_recovery != metadata::LeaderRecovery::recovering) continue;
+    // A sole replica that returns on the same disk after a crash is the ordinary restart.
+    if (now->replicas.size() == 1 && now->directories == was->directories) continue;
+    log_.warn("Unclean leader election for {}-{}: broker {} leads without having been in sync; records may be lost",
+              topic.name, index, now->leader);
+  }
+}
+
+// The running broker does no harm: it either has the whole log, or cannot catch up and stays out of the ISR.
+void PartitionAlerts::report_if_newly_tiered(const metadata::MetadataImage& before,
+                                             const metadata::MetadataImage& image,
+                                             const metadata::TopicImage& topic) const {
+  const Result<void> checked = check_not_tiered(image, topic, node_);
+  if (checked) return;
+  const metadata::TopicImage* was = before.find_topic(topic.id);
+  if (was == nullptr || check_not_tiered(before, *was, node_))
+    log_.error("This broker will refuse its next start: {}", checked.error().text);
+}
+
+}  // namespace highwater::node

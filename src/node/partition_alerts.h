@@ -1,0 +1,31 @@
+// Logs the partition changes that an operator must know about: unclean leader elections, and tiered topics that get a
+// replica on this node. One per node, on core 0.
+#pragma once
+
+#include "engine/quorum/metadata_publisher.h"
+#include "foundation/base/log.h"
+
+namespace highwater::node {
+
+class PartitionAlerts final : public engine::MetadataListener {
+ public:
+  // The publisher outlives this.
+  PartitionAlerts(engine::MetadataPublisher& publisher, NodeId node, Logger log);
+  ~PartitionAlerts() override;
+  PartitionAlerts(const PartitionAlerts&) = delete;
+  PartitionAlerts& operator=(const PartitionAlerts&) = delete;
+
+  void on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) override;
+
+ private:
+  void report_unclean_elections(const metadata::TopicImage& before, const metadata::TopicImage& topic,
+                                const metadata::TopicChange& change) const;
+  void report_if_newly_tiered(const metadata::MetadataImage& before, const metadata::MetadataImage& image,
+                              const metadata::TopicImage& topic) const;
+
+  engine::MetadataPublisher& publisher_;
+  NodeId node_;
+  Logger log_;
+};
+
+}  // namespace highwater::node

@@ -1,0 +1,143 @@
+"""First requests, replaced disks and data that Apache Kafka left: situations in which a node must act or say why not."""
+
+import glob
+import os
+import shutil
+import struct
+import unittest
+from pathlib import Path
+
+from harness import BINARY, NodeTest, run
+
+from clusters import CONTROLLER, Cluster, placement_of
+from group_client import Speaker, find_coordinator
+from kafka_wire import crc32c, string, varint
+from servers import free_ports
+from waiting import PATIENCE, until
+
+LIST_OFFSETS, OFFSET_COMMIT, FIND_COORDINATOR, LIST_GROUPS, INIT_PRODUCER_ID = 2, 8, 10, 16, 22
+
+
+def sealed(batch):
+    """The batch with its checksum recomputed."""
+    return batch[:17] + struct.pack(">I", crc32c(batch[21:])) + batch[21:]
+
+
+def keyed_batch(offset, key):
+    record = b"\0" + varint(0) + varint(0) + varint(len(key)) + key + varint(2) + b"\0\0" + varint(0)
+    tail = struct.pack(">hiqqqhii", 0, 0, 0, 0, -1, -1, -1, 1) + varint(len(record)) + record
+    return sealed(struct.pack(">qiibI", offset, 9 + len(tail), 0, 2, 0) + tail)
+
+
+class OperatorCases(NodeTest):
+    def speaker(self, node):
+        speaker = Speaker(node.port)
+        self.addCleanup(speaker.close)
+        return speaker
+
+    def test_the_first_request_to_a_new_coordinator_succeeds(self):
+        node = self.dev("--override", "highwater.cores=2")
+        with node.connect() as client:
+            self.assertEqual(client.create_topic("t", 1), 0)
+        speaker = self.speaker(node)
+        # "c" hashes to partition 49, which opens last. Pipelining leaves the node no time between the two requests.
+        speaker.send(FIND_COORDINATOR, 4, {"KeyType": 0, "CoordinatorKeys": ["c"]})
+        speaker.send(OFFSET_COMMIT, 8, {"GroupId": "c", "GenerationIdOrMemberEpoch": -1,
+                                        "Topics": [{"Name": "t", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1}]}]})
+        self.assertEqual(speaker.receive(FIND_COORDINATOR, 4)["Coordinators"][0]["ErrorCode"], 0)
+        self.assertEqual(speaker.receive(OFFSET_COMMIT, 8)["Topics"][0]["Partitions"][0]["ErrorCode"], 0)
+        speaker.send(FIND_COORDINATOR, 4, {"KeyType": 1, "CoordinatorKeys": ["c"]})
+        speaker.send(INIT_PRODUCER_ID, 4, {"TransactionalId": "c", "TransactionTimeoutMs": 1000, "ProducerId": -1, "ProducerEpoch": -1})
+        self.assertEqual(speaker.receive(FIND_COORDINATOR, 4)["Coordinators"][0]["ErrorCode"], 0)
+        self.assertEqual(speaker.receive(INIT_PRODUCER_ID, 4)["ErrorCode"], 0)
+
+    def test_the_first_requests_to_a_new_topic_succeed(self):
+        node = self.dev()
+        speaker = self.speaker(node)
+        last = {"PartitionIndex": 199, "CurrentLeaderEpoch": -1, "Timestamp": -1}
+        request = {"ReplicaId": -1, "Topics": [{"Name": "listed", "Partitions": [last]}]}
+        speaker.call(LIST_OFFSETS, 5, request)  # loads the schemas, which takes longer than the node's work
+        with node.connect() as client:
+            self.assertEqual(client.create_topic("written", 200), 0)
+            self.assertEqual(client.produce("written", 199, [b"first"])[0], 0)
+            self.assertEqual(client.create_topic("listed", 200), 0)
+            self.assertEqual(speaker.call(LIST_OFFSETS, 5, request)["Topics"][0]["Partitions"][0]["ErrorCode"], 0)
+
+    def test_the_only_replica_leads_again_on_a_new_disk(self):
+        with Cluster(self.folder, BINARY, None, {1: "highwater", 3: "highwater"}) as cluster:
+            cluster.create_topic("solo", [[3]])
+            node = cluster.nodes[3]
+            until(PATIENCE, "a leader", lambda: placement_of(cluster, "solo").leader == 3)
+            node.kill()
+            until(PATIENCE, "no leader", lambda: placement_of(cluster, "solo").leader == -1)
+            cluster_id = Path(node.data, "meta.properties").read_text().partition("cluster.id=")[2].split()[0]
+            shutil.rmtree(node.data)
+            node.format(cluster_id)
+            node.start()
+            until(PATIENCE, "a leader again", lambda: placement_of(cluster, "solo").leader == 3)
+            until(PATIENCE, "a warning", lambda: "Unclean leader election for solo-0" in cluster.nodes[CONTROLLER].process.output)
+
+    def test_one_dev_node_is_refused_on_the_data_of_three(self):
+        port = str(free_ports(6))
+        cluster = self.begin("dev", "--data", self.data, "--port", port, "--nodes", "3")
+        cluster.wait_for("Highwater is ready")
+        cluster.stop()
+        self.refused(run("dev", "--data", self.data, "--port", port), 1, "--nodes 3")
+
+    def test_the_service_does_not_format_a_directory_that_it_used_before(self):
+        config = self.config(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@127.0.0.1:9093")
+
+        def service():
+            return self.begin("server", "--format-empty", config, before=["env", f"STATE_DIRECTORY={self.folder}"])
+
+        first = service().wait_ready()
+        self.assertIn("creating a new, empty cluster", first.output)
+        first.stop()
+        service().wait_ready().stop()
+        shutil.rmtree(self.data)
+        refused = service()
+        self.assertEqual(refused.wait(), 1)
+        self.assertIn(f"{self.data} is empty, but this service has stored data there", refused.output)
+        self.assertFalse(os.path.exists(self.data))
+        os.remove(os.path.join(self.folder, "used-log-dirs"))
+        service().wait_ready()
+
+    def test_the_unit_has_no_private_tmp(self):
+        self.assertNotRegex(Path(__file__).parents[2].joinpath("packaging/highwater.service").read_text(), "(?m)^PrivateTmp")
+
+    def test_an_empty_checkpoint_causes_no_warning(self):
+        self.dev().stop()
+        Path(self.data, "cleaner-offset-checkpoint").write_bytes(b"")
+        self.assertNotIn("cannot be used", self.dev().output)
+
+    def test_a_replica_of_a_tiered_topic_stops_the_start(self):
+        node = self.dev()
+        created = run("topics", "--bootstrap-server", f"localhost:{node.port}", "--create", "--topic", "archive",
+                      "--config", "remote.storage.enable=false")
+        self.assertEqual(created.returncode, 0, created.stderr)
+        node.kill()
+        # Only an Apache controller accepts `true`, so the stored value is replaced by one of the same length.
+        segment = Path(*glob.glob(f"{self.data}/__cluster_metadata-0/*.log"))
+        rest, patched = segment.read_bytes().replace(b"remote.storage.enable\x06false", b"remote.storage.enable\x06true "), b""
+        while len(rest) > 12 and (size := 12 + struct.unpack_from(">i", rest, 8)[0]) > 12:
+            patched, rest = patched + sealed(rest[:size]), rest[size:]
+        segment.write_bytes(patched)
+        self.refused(run("dev", "--data", self.data, "--port", "0"), 1, "topic archive", "tiered storage")
+
+    def test_share_and_streams_groups_are_reported_and_listed(self):
+        node = self.dev("--override", "offsets.topic.num.partitions=1")
+        find_coordinator(self.speaker(node), "any")
+        node.kill()
+        Path(self.data, "__consumer_offsets-0", f"{0:020}.log").write_bytes(
+            keyed_batch(0, struct.pack(">h", 11) + string("work")) + keyed_batch(1, struct.pack(">h", 17) + string("count")))
+        report = run("init", "--from", self.config(share_coordinator_state_topic_min_isr="1")).stdout
+        for line in ("warning +Share group work", "warning +Streams group count", "waits +share.coordinator"):
+            self.assertRegex(report, line)
+        node = self.dev()
+        node.wait_for("Share group work")
+        groups = self.speaker(node).call(LIST_GROUPS, 5, {})["Groups"]
+        self.assertEqual({group["GroupId"]: group["GroupType"] for group in groups}, {"work": "share", "count": "streams"})
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
