@@ -12,10 +12,14 @@
 #include "protocol/messages/alter_partition_reassignments_response.h"
 #include "protocol/messages/alter_user_scram_credentials_request.h"
 #include "protocol/messages/alter_user_scram_credentials_response.h"
+#include "protocol/messages/create_acls_request.h"
+#include "protocol/messages/create_acls_response.h"
 #include "protocol/messages/create_partitions_request.h"
 #include "protocol/messages/create_partitions_response.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
+#include "protocol/messages/delete_acls_request.h"
+#include "protocol/messages/delete_acls_response.h"
 #include "protocol/messages/delete_topics_request.h"
 #include "protocol/messages/delete_topics_response.h"
 #include "protocol/messages/elect_leaders_request.h"
@@ -99,6 +103,16 @@ void refuse(const messages::AlterClientQuotasRequest& request, const Refusal& wh
       if (part.entity_name.has_value()) shown.entity_name = part.entity_name->owned();
     }
   }
+}
+
+void refuse(const messages::CreateAclsRequest& request, const Refusal& why, messages::CreateAclsResponse& answer) {
+  answer.results.resize(request.creations.size());
+  for (auto& result : answer.results) set_error(why, result);
+}
+
+void refuse(const messages::DeleteAclsRequest& request, const Refusal& why, messages::DeleteAclsResponse& answer) {
+  answer.filter_results.resize(request.filters.size());
+  for (auto& result : answer.filter_results) set_error(why, result);
 }
 
 void refuse(const messages::CreatePartitionsRequest& request, const Refusal& why,

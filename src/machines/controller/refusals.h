@@ -46,6 +46,8 @@ void refuse(const messages::AlterUserScramCredentialsRequest& request, const Ref
             messages::AlterUserScramCredentialsResponse& answer);
 void refuse(const messages::AlterClientQuotasRequest& request, const Refusal& why,
             messages::AlterClientQuotasResponse& answer);
+void refuse(const messages::CreateAclsRequest& request, const Refusal& why, messages::CreateAclsResponse& answer);
+void refuse(const messages::DeleteAclsRequest& request, const Refusal& why, messages::DeleteAclsResponse& answer);
 void refuse(const messages::CreatePartitionsRequest& request, const Refusal& why,
             messages::CreatePartitionsResponse& answer);
 void refuse(const messages::CreateTopicsRequest& request, const Refusal& why, messages::CreateTopicsResponse& answer);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "machines/coordination/machine.h"
+#include "machines/group/topic_patterns.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/delete_groups_response.h"
 #include "protocol/messages/heartbeat_response.h"
@@ -41,6 +42,7 @@ struct Caller {
   std::int16_t version = 0;  // of the request
   // Of an offset that is committed in a transaction; see coordination::InTransaction.
   std::optional<std::uint64_t> guard = std::nullopt;
+  TopicVisibility is_visible = {};  // limits what a subscribed pattern matches
 };
 
 }  // namespace highwater::group

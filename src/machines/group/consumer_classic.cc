@@ -140,7 +140,7 @@ messages::JoinGroupResponse ConsumerGroups::classic_join(ConsumerGroup& group, c
   const ConsumerMember* member = group.find(id);
   const Change change = update_member(
       group, id, details_after(member == nullptr ? MemberDetails() : member->details, caller, what, *subscription));
-  refresh_patterns(group, look, now);
+  refresh_patterns(group, look, caller, now);
   if (change.subscription) {
     begin_epoch(group);
   } else {

@@ -124,7 +124,7 @@ class ConsumerGroups {
   };
   static LastLook last_look(const ConsumerGroup& group);
   // `before` is from before the member said what it says now.
-  void refresh_patterns(const ConsumerGroup& group, const LastLook& before, Now now);
+  void refresh_patterns(const ConsumerGroup& group, const LastLook& before, const Caller& caller, Now now);
   Offset newest_topics_at();
 
   // consumer_classic.cc: requests of the classic protocol, to groups that are there
@@ -191,7 +191,7 @@ class ConsumerGroups {
   ClassicGroups& classic_;
   TopicHashes hashes_;
   std::map<std::string, std::int64_t, std::less<>> resolving_;  // groups whose patterns a worker has, and since when
-  std::deque<std::string> to_resolve_;                          // those that no worker took yet
+  std::deque<PatternJob> to_resolve_;                           // those that no worker took yet
   std::deque<std::string> given_ids_;                           // to classic members, newest last
   metadata::ImageHandle seen_topics_;                           // as they were when newest_topics_at() looked last
   Offset newest_topics_at_ = no_offset;

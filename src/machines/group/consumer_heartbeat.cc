@@ -241,7 +241,7 @@ ConsumerGroups::HeartbeatAnswer ConsumerGroups::heartbeat(const Caller& caller, 
   const Change change =
       update_member(group, id, details_after(member == nullptr ? MemberDetails() : member->details, caller, what));
   look.has_new = change.new_pattern;
-  refresh_patterns(group, look, now);
+  refresh_patterns(group, look, caller, now);
   if (change.epoch_due) {
     begin_epoch(group);
   } else {

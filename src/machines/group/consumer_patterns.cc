@@ -50,7 +50,8 @@ ConsumerGroups::LastLook ConsumerGroups::last_look(const ConsumerGroup& group) {
   return {.patterns = group.resolved_patterns().size(), .at_ms = any.resolved_at_ms, .image_offset = any.image_offset};
 }
 
-void ConsumerGroups::refresh_patterns(const ConsumerGroup& group, const LastLook& before, Now now) {
+void ConsumerGroups::refresh_patterns(const ConsumerGroup& group, const LastLook& before, const Caller& caller,
+                                      Now now) {
   if (group.patterns().empty() || resolving_.contains(group.id())) return;
   const bool was_clock_ahead = now.wall.ms < before.at_ms;  // when the patterns were last resolved
   if (before.patterns > 0 && !was_clock_ahead) {
@@ -62,19 +63,19 @@ void ConsumerGroups::refresh_patterns(const ConsumerGroup& group, const LastLook
     }
   }
   resolving_.emplace(group.id(), now.wall.ms);
-  to_resolve_.push_back(group.id());
+  to_resolve_.push_back({group.id(), {}, {}, caller.is_visible});
 }
 
 std::optional<PatternJob> ConsumerGroups::take_pattern_job() {
   while (!to_resolve_.empty()) {
-    const std::string id = std::move(to_resolve_.front());
+    PatternJob job = std::move(to_resolve_.front());
     to_resolve_.pop_front();
-    const ConsumerGroup* group = find(id);
+    const ConsumerGroup* group = find(job.group);
     if (group == nullptr) {
-      resolving_.erase(id);
+      resolving_.erase(job.group);
       continue;
     }
-    PatternJob job{id, {}, book_.image};
+    job.image = book_.image;
     for (const auto& [pattern, unused] : group->patterns()) {
       job.patterns.push_back(pattern);
     }

@@ -72,7 +72,8 @@ PatternResult resolve(const PatternJob& job) {
     const RE2 compiled(pattern, options());
     if (!compiled.ok()) continue;  // written by a node that understood it
     for (const auto& [name, unused] : job.image->topic_names()) {
-      if (RE2::FullMatch(name, compiled)) topics.insert(topics.end(), name);
+      if (!RE2::FullMatch(name, compiled)) continue;
+      if (!job.is_visible || job.is_visible(*job.image, name)) topics.insert(topics.end(), name);
     }
   }
   return result;

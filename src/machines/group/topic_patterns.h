@@ -2,19 +2,25 @@
 // KIP-848). A pure function that a worker runs: bytes in, names out.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "machines/metadata/image.h"
 
 namespace highwater::group {
 
+// Whether a client may describe a topic. Runs on any thread. Empty: every topic is visible.
+using TopicVisibility = std::function<bool(const metadata::MetadataImage&, std::string_view topic)>;
+
 struct PatternJob {
   std::string group;
   std::vector<std::string> patterns;
   metadata::ImageHandle image;
+  TopicVisibility is_visible = {};  // for the member whose request started the job
 };
 
 struct PatternResult {

@@ -54,14 +54,17 @@ Result<void> RecordApplier::operator()(const messages::ClientQuotaRecord& record
 }
 
 Result<void> RecordApplier::operator()(const messages::AccessControlEntryRecord& record) const {
+  if (const AclImage* old = image().acls_.find(record.id)) image().acl_index_.remove(record.id, *old);
   image().acls_.set(
       record.id, AclImage{record.resource_type, record.resource_name.str(), record.pattern_type, record.principal.str(),
                           record.host.str(), record.operation, record.permission_type});
+  image().acl_index_.add(record.id, *image().acls_.find(record.id));
   delta.security_changed_ = true;
   return {};
 }
 
 Result<void> RecordApplier::operator()(const messages::RemoveAccessControlEntryRecord& record) const {
+  if (const AclImage* old = image().acls_.find(record.id)) image().acl_index_.remove(record.id, *old);
   if (!image().acls_.erase(record.id)) {
     return failure(fmt::format("ACL {} is removed although it does not exist", record.id.to_text()));
   }

@@ -15,6 +15,7 @@
 #include "foundation/base/ids.h"
 #include "foundation/base/persistent_map.h"
 #include "foundation/base/uuid.h"
+#include "machines/metadata/acl_index.h"
 
 namespace highwater::metadata {
 
@@ -116,18 +117,6 @@ struct QuotaEntityPart {
 using QuotaEntity = std::vector<QuotaEntityPart>;  // by type
 using QuotaValues = std::map<std::string, double>;
 
-struct AclImage {
-  std::int8_t resource_type = 0;
-  std::string resource_name;
-  std::int8_t pattern_type = 0;
-  std::string principal;
-  std::string host;
-  std::int8_t operation = 0;
-  std::int8_t permission_type = 0;
-
-  bool operator==(const AclImage&) const = default;
-};
-
 struct ScramKey {
   std::int8_t mechanism = 0;
   std::string user;
@@ -194,6 +183,7 @@ class MetadataImage {
   const ProducerIdsImage& producer_ids() const { return producer_ids_; }
   const PersistentMap<QuotaEntity, QuotaValues>& client_quotas() const { return client_quotas_; }
   const PersistentMap<Uuid, AclImage>& acls() const { return acls_; }
+  const AclIndex& acl_index() const { return acl_index_; }
   const PersistentMap<ScramKey, ScramCredentialImage>& scram_credentials() const { return scram_; }
   const PersistentMap<std::string, DelegationTokenImage>& delegation_tokens() const { return tokens_; }
 
@@ -222,6 +212,7 @@ class MetadataImage {
   ProducerIdsImage producer_ids_;
   PersistentMap<QuotaEntity, QuotaValues> client_quotas_;
   PersistentMap<Uuid, AclImage> acls_;
+  AclIndex acl_index_;
   PersistentMap<ScramKey, ScramCredentialImage> scram_;
   PersistentMap<std::string, DelegationTokenImage> tokens_;
 };

@@ -176,7 +176,7 @@ void ConnectionQuotas::order_closing() {
 
 SampledRate& ConnectionQuotas::rate_of(const std::string& address, Instant now) {
   if (rate_by_address_.size() >= rated_addresses_max && !rate_by_address_.contains(address)) {
-    const Duration window = SampledRate::sample_span * static_cast<std::int64_t>(SampledRate::samples);
+    const Duration window = Window().length();
     std::erase_if(rate_by_address_, [&](const auto& entry) { return now - entry.second.last_event() >= window; });
     if (rate_by_address_.size() >= rated_addresses_max) {
       rate_by_address_.erase(
