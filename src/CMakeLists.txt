@@ -39,24 +39,30 @@ highwater_room(engine/storage DEPS foundation/base foundation/compress protocol/
 highwater_room(engine/quorum DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records
   machines/configs machines/log machines/metadata machines/raft machines/controller io link engine/routing engine/storage
   TEST_DEPS io/sim io/linux)
+highwater_room(engine/log_dirs DEPS foundation/base io engine/routing engine/storage TEST_DEPS engine/test_node)
 highwater_room(engine/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
-  machines/metadata machines/replica machines/quota io engine/routing engine/storage engine/quorum LIBRARIES PkgConfig::ABSL
-  TEST_DEPS io/sim io/linux)
-highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/partition
+  machines/metadata machines/replica io engine/storage engine/log_dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
+highwater_room(engine/log_cleaner DEPS foundation/base machines/log io engine/routing engine/storage engine/log_dirs engine/partition
+  TEST_DEPS engine/test_node)
+highwater_room(engine/replica_manager DEPS foundation/base protocol/records machines/metadata machines/replica machines/quota io
+  engine/routing engine/storage engine/log_dirs engine/partition engine/log_cleaner LIBRARIES PkgConfig::ABSL
+  TEST_DEPS io/linux engine/test_node)
+# The storage side of a broker, for the tests of several modules.
+add_library(engine_test_node STATIC engine/test_node/test_node.cc)
+target_link_libraries(engine_test_node PUBLIC engine_replica_manager io_sim doctest_main)
+highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replica_manager
   engine/quorum)
 highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/quota
-  io link engine/routing engine/storage engine/partition
-  TEST_DEPS io/sim io/linux)
-target_sources(engine_fetcher_test PRIVATE engine/partition/test_node_test.cc)  # the node that these tests run
+  io link engine/routing engine/storage engine/replica_manager
+  TEST_DEPS io/sim io/linux engine/test_node)
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
-  machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/quorum engine/partition
-  TEST_DEPS io/sim)
-target_sources(engine_coordination_test PRIVATE engine/partition/test_node_test.cc)  # the node that these tests run
+  machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/quorum engine/replica_manager
+  TEST_DEPS io/sim engine/test_node)
 highwater_room(server/network DEPS foundation/base foundation/wire protocol/api protocol/messages machines/metadata
   machines/quota io engine/routing engine/quorum
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
-  machines/metadata machines/controller machines/txn io engine/partition engine/quorum engine/coordination server/network
+  machines/metadata machines/controller machines/txn io engine/replica_manager engine/quorum engine/coordination server/network
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
@@ -73,7 +79,7 @@ highwater_room(client/library DEPS foundation/base foundation/compress foundatio
   link client)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
-highwater_room(node DEPS foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/partition engine/quorum
+highwater_room(node DEPS foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
   engine/fetcher engine/in_sync engine/coordination server/network server/handlers node/config)
 
 # The tools of Apache Kafka: a room each, on one frame.

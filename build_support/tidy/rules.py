@@ -70,7 +70,7 @@ def floors(source, table):
     if room is None:
         yield Finding("floors", source.path, 1, "lies in no room of build_support/floors.txt: add the room or move the file")
         return
-    extra = ["io/linux", "io/sim"] if is_test(source) else []
+    extra = ["io/linux", "io/sim", "engine/test_node"] if is_test(source) else []
     for number, included in source.includes():
         if included.startswith("tests/fuzz/") and is_test(source):
             continue

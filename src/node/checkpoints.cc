@@ -19,7 +19,7 @@ io::Task<void> Checkpoints::run() {
   Instant next_starts = reactor.now() + deps_.settings.flush_start_offset_checkpoint_interval;
   for (;;) {
     co_await reactor.sleep_until(reactor.now() + interval);
-    auto turn = co_await deps_.directories.turn();
+    auto turn = co_await deps_.directories.lock_checkpoints();
     Positions now = co_await positions();
     Result<void> written = co_await deps_.directories.checkpoint_high_watermarks(now);
     if (written && reactor.now() >= next_points) {
@@ -43,12 +43,12 @@ void Checkpoints::note(const Result<void>& written) {
 // Each core has an equal share.
 io::Task<void> Checkpoints::follow_writes(engine::CoreIndex core) {
   const std::uint64_t share = deps_.recovery_bytes / deps_.cores.count();
-  engine::PartitionHost* host = deps_.hosts[core];
+  engine::ReplicaManager* host = deps_.hosts[core];
   for (;;) {
     auto reached = deps_.cores.call<io::Done>(
         0, core, [host, share](engine::Reply<io::Done> reply) { host->when_written(share, std::move(reply)); });
     co_await std::move(reached);
-    auto turn = co_await deps_.directories.turn();
+    auto turn = co_await deps_.directories.lock_checkpoints();
     Positions now = co_await positions();
     const Result<void> written = co_await deps_.directories.checkpoint_recovery_points(std::move(now));
     note(written);
@@ -56,7 +56,7 @@ io::Task<void> Checkpoints::follow_writes(engine::CoreIndex core) {
 }
 
 io::Task<Result<void>> Checkpoints::write_all() {
-  auto turn = co_await deps_.directories.turn();
+  auto turn = co_await deps_.directories.lock_checkpoints();
   Positions now = co_await positions();
   Result<void> written = co_await deps_.directories.checkpoint_high_watermarks(now);
   if (!written) co_return written;
@@ -69,7 +69,7 @@ io::Task<Result<void>> Checkpoints::write_all() {
 io::Task<Positions> Checkpoints::positions() {
   Positions all;
   for (engine::CoreIndex core = 0; core < deps_.cores.count(); ++core) {
-    const engine::PartitionHost* host = deps_.hosts[core];
+    const engine::ReplicaManager* host = deps_.hosts[core];
     auto asked = deps_.cores.call<Positions>(
         0, core, [host](engine::Reply<Positions> reply) { reply.complete(host->positions()); });
     Positions some = co_await std::move(asked);

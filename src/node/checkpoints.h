@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "engine/partition/directories.h"
-#include "engine/partition/partition_host.h"
+#include "engine/log_dirs/log_dirs.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -20,8 +20,8 @@ class Checkpoints {
  public:
   struct Deps {
     engine::Cores& cores;
-    std::vector<engine::PartitionHost*> hosts;  // by core
-    engine::Directories& directories;
+    std::vector<engine::ReplicaManager*> hosts;  // by core
+    engine::LogDirs& directories;
     const configs::LogSettings& settings;
     std::uint64_t recovery_bytes;  // highwater.recovery.bytes
     Logger log;
@@ -32,7 +32,7 @@ class Checkpoints {
   io::Task<void> run();
   io::Task<void> follow_writes(engine::CoreIndex core);
   io::Task<Result<void>> write_all();
-  const std::vector<engine::PartitionHost*>& hosts() const { return deps_.hosts; }
+  const std::vector<engine::ReplicaManager*>& hosts() const { return deps_.hosts; }
 
  private:
   io::Task<std::vector<engine::LogPosition>> positions();

@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "machines/configs/topic_settings.h"
 
 namespace highwater::node {

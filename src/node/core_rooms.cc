@@ -11,9 +11,9 @@
 namespace highwater::node {
 namespace {
 
-engine::HostOptions host_options(const CoreDeps& deps) {
+engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   const configs::BrokerSettings& settings = deps.settings;
-  engine::HostOptions options;
+  engine::ReplicaManagerOptions options;
   options.node_id = settings.node_id;
   options.directories = deps.directories.all();
   options.open_files = deps.log_files;
@@ -40,7 +40,7 @@ CoreRooms::CoreRooms(CoreDeps deps)
       reactor_(deps_.cores.reactor(deps_.self)),
       host_({deps_.cores, deps_.self,
              deps_.log.named("kafka.log.LogManager", broker_context(deps_.settings, "LogManager")), deps_.directories,
-             deps_.compaction_turns},
+             deps_.cleaner_slots},
             host_options(deps_)),
       coordination_({deps_.cores, deps_.self, host_, publisher_,
                      deps_.log.named("org.apache.kafka.coordinator.group.GroupCoordinatorService",

@@ -16,11 +16,11 @@
 #include "engine/coordination/txn_writes.h"
 #include "engine/fetcher/fetcher.h"
 #include "engine/in_sync/in_sync_changes.h"
-#include "engine/partition/partition_host.h"
-#include "engine/partition/partitions.h"
 #include "engine/quorum/controller_door.h"
 #include "engine/quorum/metadata_publisher.h"
 #include "engine/quorum/producer_ids.h"
+#include "engine/replica_manager/partition_router.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -48,8 +48,8 @@ struct CoreDeps {
   engine::CoreIndex self;
   const configs::BrokerSettings& settings;
   const server::HandlerTable& handlers;
-  engine::Directories& directories;
-  engine::CompactionTurns& compaction_turns;
+  engine::LogDirs& directories;
+  engine::CleanerSlots& cleaner_slots;
   ConnectionFeed& connections;
   server::ConnectionExchange& exchange;
   std::size_t log_files;  // open at a time
@@ -62,13 +62,13 @@ class CoreRooms {
   explicit CoreRooms(CoreDeps deps);
 
   engine::MetadataPublisher& publisher() { return publisher_; }
-  engine::PartitionHost& host() { return host_; }
+  engine::ReplicaManager& host() { return host_; }
   engine::CoordinationHost& coordination() { return coordination_; }
   engine::ControllerDoor& controller() { return *controller_; }
 
   // The hosts of all cores, by core.
   struct Hosts {
-    std::vector<engine::PartitionHost*> partitions;
+    std::vector<engine::ReplicaManager*> partitions;
     std::vector<engine::CoordinationHost*> coordination;
   };
   // The quorum runs and the metadata is here: the doors open.
@@ -90,9 +90,9 @@ class CoreRooms {
   CoreDeps deps_;
   io::Reactor& reactor_;
   engine::MetadataPublisher publisher_;
-  engine::PartitionHost host_;
+  engine::ReplicaManager host_;
   engine::CoordinationHost coordination_;
-  std::optional<engine::Partitions> partitions_;
+  std::optional<engine::PartitionRouter> partitions_;
   std::optional<engine::GroupDoor> groups_;
   std::optional<engine::ControllerDoor> controller_;
   std::optional<engine::ProducerIds> producer_ids_;

@@ -31,7 +31,7 @@ io::Task<void> DirectoryWatch::run() {
 io::Task<DirectoryWatch::News> DirectoryWatch::news() {
   News all;
   for (engine::CoreIndex core = 0; core < deps_.cores.count(); ++core) {
-    engine::PartitionHost* host = deps_.hosts[core];
+    engine::ReplicaManager* host = deps_.hosts[core];
     auto asked = deps_.cores.call<News>(
         0, core, [host](engine::Reply<News> reply) { reply.complete({host->take_offline(), host->take_misplaced()}); });
     News some = co_await std::move(asked);

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/partition/directories.h"
-#include "engine/partition/partition_host.h"
+#include "engine/log_dirs/log_dirs.h"
 #include "engine/quorum/broker_lifecycle.h"
 #include "engine/quorum/controller_door.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -22,8 +22,8 @@ class DirectoryWatch {
  public:
   struct Deps {
     engine::Cores& cores;
-    std::vector<engine::PartitionHost*> hosts;  // by core
-    engine::Directories& directories;
+    std::vector<engine::ReplicaManager*> hosts;  // by core
+    engine::LogDirs& directories;
     engine::BrokerLifecycle& lifecycle;
     engine::ControllerDoor& controller;
     NodeId self;
@@ -36,8 +36,8 @@ class DirectoryWatch {
 
  private:
   struct News {
-    std::vector<engine::PartitionHost::Offline> offline;
-    std::vector<engine::PartitionHost::Misplaced> misplaced;
+    std::vector<engine::OfflineLog> offline;
+    std::vector<engine::MisplacedLog> misplaced;
   };
   io::Task<News> news();
   void take_away(std::size_t directory, const std::string& reason);

@@ -7,12 +7,12 @@
 #include <optional>
 #include <set>
 
-#include "engine/partition/compaction_turns.h"
-#include "engine/partition/directories.h"
-#include "engine/partition/partition_owner.h"
+#include "engine/log_cleaner/cleaner_slots.h"
+#include "engine/log_dirs/log_dirs.h"
 #include "engine/quorum/broker_lifecycle.h"
 #include "engine/quorum/meta_properties.h"
 #include "engine/quorum/quorum.h"
+#include "engine/replica_manager/partition_owner.h"
 #include "node/checkpoints.h"
 #include "node/clock_watch.h"
 #include "node/connection_feed.h"
@@ -105,11 +105,11 @@ struct Node::Body {
   engine::NodeIdentity identity;
   Uuid incarnation;
   std::vector<engine::LogDirectory> directories_read;
-  std::vector<engine::Directories::Directory> log_directories;  // those that were away at the start behind the others
-  std::vector<engine::Directories::Directory> directories_away;
+  std::vector<engine::LogDirs::Directory> log_directories;  // those that were away at the start behind the others
+  std::vector<engine::LogDirs::Directory> directories_away;
   std::vector<BoundListener> listeners;
-  std::optional<engine::Directories> directories;
-  engine::CompactionTurns compaction_turns;
+  std::optional<engine::LogDirs> directories;
+  engine::CleanerSlots cleaner_slots;
   std::optional<ConnectionFeed> connections;
   server::ConnectionExchange exchange;
   engine::MetadataPublisher controller_publisher;  // of a node that is no broker
@@ -256,9 +256,9 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, handlers, *directories, compaction_turns,
+      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, handlers, *directories, cleaner_slots,
                                                   *connections, exchange, log_files, log_sink.levels(), log});
-      for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().miss_directory(i);
+      for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
     });
     co_await std::move(made);
   }
@@ -398,7 +398,7 @@ io::Task<Result<void>> Node::Body::start_broker() {
   co_await load_partitions(std::move(*found));
   auto unfenced = co_await lifecycle->unfence();
   if (!unfenced) co_return unfenced;
-  std::vector<engine::PartitionHost*> hosts;
+  std::vector<engine::ReplicaManager*> hosts;
   for (const auto& core_rooms : rooms) hosts.push_back(&core_rooms->host());
   checkpoints.emplace(Checkpoints::Deps{cores, std::move(hosts), *directories, settings.log,
                                         static_cast<std::uint64_t>(settings.own.recovery_bytes),

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/partition/partition_owner.h"
+#include "engine/replica_manager/partition_owner.h"
 #include "machines/configs/dynamic_broker.h"
 #include "machines/configs/values.h"
 #include "node/compaction_settings.h"

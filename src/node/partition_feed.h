@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
-#include "engine/partition/partition_host.h"
 #include "engine/quorum/metadata_publisher.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"
@@ -21,7 +21,7 @@ class PartitionFeed final : public engine::MetadataListener {
     engine::Cores& cores;
     engine::CoreIndex self;
     engine::MetadataPublisher& publisher;
-    engine::PartitionHost& host;
+    engine::ReplicaManager& host;
     const configs::BrokerSettings& settings;
     Logger log;
   };

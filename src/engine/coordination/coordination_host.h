@@ -9,8 +9,8 @@
 #include "engine/coordination/group_coordinator.h"
 #include "engine/coordination/held_requests.h"
 #include "engine/coordination/txn_coordinator.h"
-#include "engine/partition/partition_host.h"
 #include "engine/quorum/metadata_publisher.h"
+#include "engine/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 
@@ -24,7 +24,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   struct Deps {
     Cores& cores;
     CoreIndex self;
-    PartitionHost& host;
+    ReplicaManager& host;
     MetadataPublisher& publisher;
     Logger of_groups;
     Logger of_transactions;

@@ -12,7 +12,7 @@
 
 #include "engine/coordination/state_log.h"
 #include "engine/partition/partition.h"
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -34,7 +34,7 @@ class Coordinator : private StateLog::Owner {
   struct Deps {
     Cores& cores;
     CoreIndex self;
-    PartitionHost& host;
+    ReplicaManager& host;
     Deadlines& deadlines;
     const metadata::ImageHandle& image;
     Logger logger;

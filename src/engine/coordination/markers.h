@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/coordination/txn_peers.h"
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -22,7 +22,7 @@ class Markers {
     Cores& cores;
     CoreIndex self;
     NodeId node_id;
-    Partitions& partitions;
+    PartitionRouter& partitions;
     std::vector<CoordinationHost*> hosts;  // by core
     const metadata::ImageHandle& image;
     TxnPeers& peers;

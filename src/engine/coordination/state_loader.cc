@@ -102,7 +102,7 @@ class Replay {
 
 }  // namespace
 
-io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self, PartitionHost& host, LoadRange range,
+io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self, ReplicaManager& host, LoadRange range,
                                                    coordination::Machine& machine) {
   io::Reactor& reactor = cores.reactor(self);
   LoadReport report;

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/result.h"
 #include "io/task.h"
@@ -26,7 +26,7 @@ struct LoadRange {
 };
 
 // All arguments must outlive the task. Fails with the error of a read, or with CORRUPT_MESSAGE.
-io::Task<Result<LoadReport, api::ErrorCode>> load_state(Cores& cores, CoreIndex self, PartitionHost& host,
+io::Task<Result<LoadReport, api::ErrorCode>> load_state(Cores& cores, CoreIndex self, ReplicaManager& host,
                                                         LoadRange range, coordination::Machine& machine);
 
 }  // namespace highwater::engine

@@ -15,9 +15,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/partition/append_calls.h"
-#include "engine/partition/deadlines.h"
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/append_calls.h"
+#include "engine/replica_manager/deadlines.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "io/reactor.h"
 #include "machines/coordination/machine.h"
 #include "protocol/records/batch_builder.h"
@@ -39,7 +39,7 @@ class StateLog final : private io::TurnEndHook {
   };
   struct Deps {
     io::Reactor& reactor;
-    PartitionHost& host;
+    ReplicaManager& host;
     Deadlines& deadlines;
     Owner& owner;
   };

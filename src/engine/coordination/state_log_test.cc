@@ -8,7 +8,7 @@
 
 #include "engine/coordination/state_loader.h"
 #include "engine/partition/partition.h"
-#include "engine/partition/test_rig.h"
+#include "engine/test_node/test_rig.h"
 #include "io/sim/disk.h"
 
 namespace highwater::engine {

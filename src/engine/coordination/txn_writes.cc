@@ -127,7 +127,7 @@ io::Task<std::vector<TxnWrites::Begun>> TxnWrites::begin_all(TxnWriter who, std:
     co_return begun;
   }
   const metadata::ImageHandle image = deps_.image;
-  const std::vector<TransactionAnswer> answers = co_await deps_.partitions.begin_transactions(queries);
+  const std::vector<TransactionResult> answers = co_await deps_.partitions.begin_transactions(queries);
   txn::Partitions unknown;
   for (std::size_t i = 0; i < queries.size(); ++i) {
     begun[i].error = answers[i].error;

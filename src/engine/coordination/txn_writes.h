@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/coordination/txn_door.h"
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 
@@ -35,7 +35,7 @@ class TxnWrites {
  public:
   struct Deps {
     io::Reactor& reactor;
-    Partitions& partitions;
+    PartitionRouter& partitions;
     TxnDoor& door;
     const metadata::ImageHandle& image;
   };
@@ -48,7 +48,7 @@ class TxnWrites {
 
   void configure(Options options) { options_ = options; }
 
-  // As Partitions::append; writes of one producer keep their order.
+  // As PartitionRouter::append; writes of one producer keep their order.
   io::Task<std::vector<AppendOutcome>> append(TxnWriter who, std::vector<AppendPart> parts, AppendOptions options);
   // For one who appends by other ways, such as the coordinator of a group.
   struct Begun {

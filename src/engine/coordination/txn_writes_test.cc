@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/coordination/marker.h"
-#include "engine/partition/test_rig.h"
+#include "engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {
@@ -25,7 +25,7 @@ Slice transactional_batch(const std::string& value, std::int32_t sequence) {
   return test_batch({value}, 1000, options);
 }
 
-io::Task<ErrorCode> append(Partitions& partitions, AppendPart part) {
+io::Task<ErrorCode> append(PartitionRouter& partitions, AppendPart part) {
   std::vector<AppendPart> parts;
   parts.push_back(std::move(part));
   auto appending = partitions.append(std::move(parts), {});
@@ -56,18 +56,18 @@ TEST_CASE("a write whose transaction ends on its way is to be tried again") {
         const metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
         TxnPeers peers(node.reactor(), image, {});
         TxnDoor door({node.cores(), 0, test_node_id, {}, image, peers});
-        TxnWrites writes({node.reactor(), node.door(), door, image}, {});
+        TxnWrites writes({node.reactor(), node.router(), door, image}, {});
 
         AppendPart first{partition, transactional_batch("first", 0)};
         first.right.verification = Verification::waived;
-        CHECK(co_await append(node.door(), std::move(first)) == ErrorCode::none);
+        CHECK(co_await append(node.router(), std::move(first)) == ErrorCode::none);
 
         std::optional<ErrorCode> told;
         node.tasks.spawn(write(writes, partition, told));
         const Marker end{.producer_id = producer, .producer_epoch = 0, .coordinator_epoch = 0};
         AppendPart marker{partition, Slice::copy_of(batch_of(end, 1000))};
         marker.right.origin = records::AppendOrigin::coordinator;
-        CHECK(co_await append(node.door(), std::move(marker)) == ErrorCode::none);
+        CHECK(co_await append(node.router(), std::move(marker)) == ErrorCode::none);
         while (!told) co_await pause(node, Duration::from_ms(1));
         CHECK(*told == ErrorCode::not_enough_replicas);
       },

@@ -59,7 +59,7 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   Partition* partition = find(id);
   if (partition == nullptr) co_return;
   const ByteView records = data.records.has_value() ? data.records->view() : ByteView{};
-  LeadersAnswer answer{leader_, asked.leader_epoch, asked.offset, data.high_watermark, data.log_start_offset};
+  LeaderResponse answer{leader_, asked.leader_epoch, asked.offset, data.high_watermark, data.log_start_offset};
   CopyOutcome outcome = partition->copy(records, answer);
   if (outcome.kind == Kind::begins_before) {
     const ErrorCode error = co_await restart(id, outcome.first);

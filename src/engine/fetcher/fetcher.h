@@ -9,7 +9,7 @@
 
 #include "engine/fetcher/leader_loop.h"
 #include "engine/fetcher/options.h"
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/metadata/image.h"
@@ -21,7 +21,7 @@ class Fetcher final : private FollowingListener {
   struct Deps {
     Cores& cores;
     CoreIndex self;
-    PartitionHost& host;                 // of this core; no partition is assigned yet
+    ReplicaManager& host;                // of this core; no partition is assigned yet
     const metadata::ImageHandle& image;  // the newest of this core: where leaders listen
     Logger logger;
   };

@@ -150,7 +150,7 @@ io::Task<void> LeaderLoop::settle() {
       due_.erase(id);
       ask_for(id, *partition);
     } else {
-      co_await partition->committed(partition->fetch_place().offset);
+      co_await partition->committed(partition->fetch_position().offset);
     }
   }
 }
@@ -162,7 +162,7 @@ void LeaderLoop::ask_for(const TopicPartition& id, const Partition& partition) {
     const Duration pause = throttle.pause(reactor_.now());
     if (pause > Duration{}) return rest_for(id, std::min(pause, throttled_pause_max));
   }
-  const FetchPlace place = partition.fetch_place();
+  const FetchPosition place = partition.fetch_position();
   session_.put(id, {.leader_epoch = partition.leader_epoch(),
                     .offset = place.offset,
                     .last_epoch = place.last_epoch,

@@ -20,7 +20,7 @@
 
 #include "engine/fetcher/fetch_session.h"
 #include "engine/fetcher/options.h"
-#include "engine/partition/partition_host.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
@@ -42,7 +42,7 @@ struct FetcherCounters {
 struct FetcherShared {
   Cores& cores;
   CoreIndex self;
-  PartitionHost& host;
+  ReplicaManager& host;
   const metadata::ImageHandle& image;
   Logger logger;
   FetcherOptions options;

@@ -20,7 +20,7 @@ namespace highwater::engine {
 class TestCluster;
 
 // One life of a node.
-class TestBroker final : public io::sim::Program, private InSyncDoor {
+class TestBroker final : public io::sim::Program, private IsrChangeSender {
  public:
   TestBroker(TestCluster& in, NodeId id, BrokerEpoch epoch, io::sim::Process& process);
 
@@ -30,7 +30,7 @@ class TestBroker final : public io::sim::Program, private InSyncDoor {
 
  private:
   friend class TestCluster;
-  void ask(InSyncQuestion question) override;
+  void submit(IsrChange question) override;
   io::Task<void> start();
   io::Task<void> produce(std::int32_t index);
 
@@ -84,7 +84,7 @@ class TestCluster {
   void elect(Led& led);
   void publish();
   void tell(NodeId id);
-  void decide(NodeId from, BrokerEpoch epoch, InSyncQuestion question);
+  void decide(NodeId from, BrokerEpoch epoch, IsrChange question);
   bool is_settled();
   Duration delay() { return Duration::from_us(random.between(100, 20'000)); }
 

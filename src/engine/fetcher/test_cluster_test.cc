@@ -61,7 +61,7 @@ TestBroker::TestBroker(TestCluster& in, NodeId id, BrokerEpoch epoch, io::sim::P
       cluster_(in),
       id_(id),
       epoch_(epoch) {
-  node.host().set_in_sync_door(this);
+  node.host().set_isr_change_sender(this);
   node.tasks.spawn(start());
 }
 
@@ -71,7 +71,7 @@ io::Task<void> TestBroker::start() {
   cluster_.world.after_event([this] { cluster_.activate(id_, epoch_); });
 }
 
-void TestBroker::ask(InSyncQuestion question) {
+void TestBroker::submit(IsrChange question) {
   cluster_.world.at(cluster_.world.now() + cluster_.delay(),
                     [&cluster = cluster_, id = id_, epoch = epoch_, question = std::move(question)]() mutable {
                       cluster.decide(id, epoch, std::move(question));
@@ -92,7 +92,7 @@ io::Task<void> TestBroker::produce(std::int32_t index) {
     parts.push_back({test_partition(index), test_batch({value, std::string(padding, '.')})});
     AppendOptions options;
     options.deadline = node.reactor().now() + Duration::from_seconds(3);
-    auto outcomes = co_await node.door().append(std::move(parts), options);
+    auto outcomes = co_await node.router().append(std::move(parts), options);
     if (outcomes.front().error == ErrorCode::none) cluster_.acknowledged[static_cast<std::size_t>(index)].insert(value);
     co_await node.reactor().sleep_until(node.reactor().now() + Duration::from_us(cluster_.random.between(0, 10'000)));
   }
@@ -219,7 +219,7 @@ void TestCluster::tell(NodeId id) {
       machine(id).processes().front()->life());
 }
 
-void TestCluster::decide(NodeId from, BrokerEpoch epoch, InSyncQuestion question) {
+void TestCluster::decide(NodeId from, BrokerEpoch epoch, IsrChange question) {
   if (lives_[from] != epoch || find(from) == nullptr) return;
   Led& led = led_[static_cast<std::size_t>(question.partition.index)];
   replica::InSyncAnswer answer;

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "engine/partition/test_node.h"
+#include "engine/test_node/test_node.h"
 #include "foundation/wire/writer.h"
 #include "io/socket.h"
 #include "protocol/messages/fetch_request.h"

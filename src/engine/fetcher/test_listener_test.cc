@@ -148,7 +148,7 @@ io::Task<messages::FetchResponse> TestListener::fetch(messages::FetchRequest req
   options.replica = request.replica_state.replica_id;
   options.replica_epoch = request.replica_state.replica_epoch;
   options.deadline = node_.reactor().now() + Duration::from_ms(request.max_wait_ms);
-  auto outcomes = co_await node_.door().read(parts, options);
+  auto outcomes = co_await node_.router().read(parts, options);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     ReadOutcome& outcome = outcomes[i];
     Wish& wish = session.wishes.at(parts[i].partition);

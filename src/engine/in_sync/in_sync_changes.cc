@@ -30,10 +30,10 @@ Kind kind_of(ErrorCode error) {
 }  // namespace
 
 InSyncChanges::InSyncChanges(Deps deps) : deps_(std::move(deps)), tasks_(deps_.reactor.ready()) {
-  deps_.host.set_in_sync_door(this);
+  deps_.host.set_isr_change_sender(this);
 }
 
-InSyncChanges::~InSyncChanges() { deps_.host.set_in_sync_door(nullptr); }
+InSyncChanges::~InSyncChanges() { deps_.host.set_isr_change_sender(nullptr); }
 
 void InSyncChanges::set_owner(NodeId broker, BrokerEpoch epoch) {
   broker_ = broker;
@@ -41,7 +41,7 @@ void InSyncChanges::set_owner(NodeId broker, BrokerEpoch epoch) {
   begin();
 }
 
-void InSyncChanges::ask(InSyncQuestion question) {
+void InSyncChanges::submit(IsrChange question) {
   waiting_.insert_or_assign(question.partition, std::move(question));
   begin();
 }
@@ -55,7 +55,7 @@ io::Task<void> InSyncChanges::ask_controller() {
   while (!waiting_.empty()) {
     // What else this turn asks goes along.
     co_await deps_.reactor.sleep_until(deps_.reactor.now());
-    std::vector<InSyncQuestion> questions;
+    std::vector<IsrChange> questions;
     while (!waiting_.empty() && questions.size() < partitions_per_request)
       questions.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
     const bool answered = co_await ask_once(std::move(questions));
@@ -65,11 +65,11 @@ io::Task<void> InSyncChanges::ask_controller() {
 }
 
 // False when the controller gave no answer to any of them: they wait for the next try.
-io::Task<bool> InSyncChanges::ask_once(std::vector<InSyncQuestion> questions) {
+io::Task<bool> InSyncChanges::ask_once(std::vector<IsrChange> questions) {
   AlterPartitionRequest request;
   request.broker_id = broker_;
   request.broker_epoch = epoch_;
-  for (const InSyncQuestion& question : questions) {
+  for (const IsrChange& question : questions) {
     if (request.topics.empty() || request.topics.back().topic_id != question.partition.topic_id)
       request.topics.emplace_back().topic_id = question.partition.topic_id;
     auto& partition = request.topics.back().partitions.emplace_back();
@@ -86,7 +86,7 @@ io::Task<bool> InSyncChanges::ask_once(std::vector<InSyncQuestion> questions) {
     if (!std::exchange(is_refused_, true))
       deps_.log.warn("The controller takes no new in-sync sets at the moment ({}); they are sent again until it does",
                      api::error_name(api::error_from_wire(response.error_code)));
-    for (InSyncQuestion& question : questions) {
+    for (IsrChange& question : questions) {
       const TopicPartition partition = question.partition;
       waiting_.try_emplace(partition, std::move(question));
     }
@@ -102,7 +102,7 @@ io::Task<bool> InSyncChanges::ask_once(std::vector<InSyncQuestion> questions) {
       answer.in_sync = std::move(partition.isr);
     }
   }
-  for (const InSyncQuestion& question : questions) {
+  for (const IsrChange& question : questions) {
     replica::InSyncAnswer answer = std::move(answers[question.partition]);
     answer.asked_epoch = question.wish.partition_epoch;
     deps_.host.on_in_sync_answer(question.partition, question.leader_epoch, answer);

@@ -6,20 +6,20 @@
 #include <map>
 #include <vector>
 
-#include "engine/partition/partition_host.h"
 #include "engine/quorum/controller_door.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "foundation/base/log.h"
 #include "io/reactor.h"
 #include "io/task.h"
 
 namespace highwater::engine {
 
-class InSyncChanges final : public InSyncDoor {
+class InSyncChanges final : public IsrChangeSender {
  public:
   struct Deps {
     io::Reactor& reactor;
     ControllerDoor& controller;
-    PartitionHost& host;
+    ReplicaManager& host;
     Logger log;
   };
   // Takes itself to the host, and back when it goes.
@@ -29,17 +29,17 @@ class InSyncChanges final : public InSyncDoor {
   // After registration and after each new one; until the first one nothing is asked.
   void set_owner(NodeId broker, BrokerEpoch epoch);
   // A later wish of a partition takes the place of an earlier one.
-  void ask(InSyncQuestion question) override;
+  void submit(IsrChange question) override;
 
  private:
   void begin();
   io::Task<void> ask_controller();
-  io::Task<bool> ask_once(std::vector<InSyncQuestion> questions);
+  io::Task<bool> ask_once(std::vector<IsrChange> questions);
 
   Deps deps_;
   NodeId broker_ = no_node;
   BrokerEpoch epoch_ = -1;
-  std::map<TopicPartition, InSyncQuestion> waiting_;
+  std::map<TopicPartition, IsrChange> waiting_;
   bool asking_ = false;
   bool is_refused_ = false;  // the last request as a whole
   io::TaskGroup tasks_;

@@ -1,10 +1,8 @@
-// The way of an append on the core of its partitions. First the request: its parts are handed over and their answers
-// gathered. Then each partition: validated, admitted, stamped, handed to the log, and answered when the offsets that it
-// got are as far as it asks.
+// The leader's append path: validate the batch, assign offsets, write it to the log, and acknowledge it as `acks`
+// requires.
 #include <algorithm>
 #include <utility>
 
-#include "engine/partition/appends.h"
 #include "engine/partition/partition.h"
 #include "protocol/records/batch_patch.h"
 
@@ -12,178 +10,10 @@ namespace highwater::engine {
 
 namespace {
 
-// A request whose answer goes to another core, or into a future of this one. It owns itself: it ends with that answer,
-// or with the partitions.
-class RepliedAppend final : private AppendWaiter {
- public:
-  using Outcomes = std::vector<AppendOutcome>;
-  RepliedAppend(std::vector<AppendPart> what, AppendOptions how, Reply<Outcomes> caller) : reply_(std::move(caller)) {
-    call.options = how;
-    call.parts.reserve(what.size());
-    for (AppendPart& part : what)
-      call.parts.push_back({.id = part.partition, .records = std::move(part.records), .right = part.right});
-  }
-
-  AppendCall call{*this};
-
- private:
-  ~RepliedAppend() = default;
-
-  void on_appended() override {
-    Outcomes outcomes;
-    outcomes.reserve(call.parts.size());
-    for (AppendCall::Part& part : call.parts) outcomes.push_back(std::move(part.outcome));
-    Reply<Outcomes> reply = std::move(reply_);
-    delete this;
-    reply.complete(std::move(outcomes));
-  }
-  void on_given_up() override { delete this; }
-
-  Reply<Outcomes> reply_;
-};
-
-}  // namespace
-
-Appends::Appends(HostShared& host) : host_(host), tasks_(host.reactor.ready()) {}
-
-void Appends::append(std::vector<AppendPart> parts, AppendOptions options, Reply<std::vector<AppendOutcome>> reply) {
-  const bool is_early =
-      std::ranges::any_of(parts, [&](const AppendPart& part) { return find_new(part.partition) != nullptr; });
-  if (is_early) return tasks_.spawn(append_when_made(std::move(parts), options, std::move(reply)));
-  append_now(std::move(parts), options, std::move(reply));
-}
-
-HostedPartition* Appends::find_new(const TopicPartition& partition) const {
-  HostedPartition* const hosted = host_.hosted.find(partition);
-  return hosted != nullptr && hosted->is_being_made() && !host_.hosted.is_stopping() ? hosted : nullptr;
-}
-
-// A client may know of a new topic before its log is there. Refused, its first records would come again behind those
-// that it sent next.
-io::Task<void> Appends::append_when_made(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply) {
-  for (const AppendPart& part : parts) co_await wait_until_made(part.partition);
-  append_now(std::move(parts), options, std::move(reply));
-}
-
-io::Task<void> Appends::wait_until_made(TopicPartition partition) {
-  HostedPartition* const hosted = find_new(partition);
-  if (hosted == nullptr) co_return;
-  auto [promise, future] = host_.reactor.make_future<io::Done>();
-  hosted->waiters.push_back(std::move(promise));
-  co_await std::move(future);
-}
-
-void Appends::begin_transactions(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionAnswer>> reply) {
-  tasks_.spawn(begin_all(std::move(queries), std::move(reply)));
-}
-
-io::Task<void> Appends::begin_all(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionAnswer>> reply) {
-  std::vector<TransactionAnswer> answers(queries.size());
-  for (std::size_t i = 0; i < queries.size(); ++i) {
-    co_await wait_until_made(queries[i].partition);
-    const auto serving = host_.hosted.serving(queries[i].partition);
-    if (serving.has_value()) {
-      answers[i] = (*serving)->partition->begin_transaction(queries[i]);
-    } else {
-      answers[i].error = serving.error();
-    }
-  }
-  reply.complete(std::move(answers));
-}
-
-void Appends::append_now(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply) {
-  AppendCall& call = (new RepliedAppend(std::move(parts), options, std::move(reply)))->call;
-  for (std::size_t i = 0; i < call.parts.size(); ++i) {
-    AppendCall::Part& part = call.parts[i];
-    const auto serving = host_.hosted.serving(part.id);
-    if (serving.has_value() && i < request_parts_max) {
-      part.partition = (*serving)->partition.get();
-    } else {
-      part.outcome.error = serving.has_value() ? ErrorCode::unknown_topic_or_partition : serving.error();
-      part.open = false;
-    }
-  }
-  start(call);
-}
-
-bool Appends::append_here(AppendCall& call) {
-  if (call.parts.size() > request_parts_max) return false;
-  for (AppendCall::Part& part : call.parts) {
-    const auto serving = host_.hosted.serving(part.id);
-    if (!serving.has_value()) return false;
-    part.partition = (*serving)->partition.get();
-  }
-  start(call);
-  return true;
-}
-
-void Appends::start(AppendCall& call) {
-  if (calls_.full()) {
-    for (AppendCall::Part& part : call.parts) part.outcome.error = ErrorCode::request_timed_out;
-    return call.waiter().on_appended();
-  }
-  calls_.add(call);
-  // One more than there are parts, until all were handed over: a part may be answered on the spot.
-  call.open_parts = 1;
-  for (const AppendCall::Part& part : call.parts) call.open_parts += part.open ? 1 : 0;
-  for (std::size_t i = 0; i < call.parts.size(); ++i) {
-    AppendCall::Part& part = call.parts[i];
-    if (part.open) part.partition->append({std::move(part.records), call.options, call.ticket(i), part.right});
-  }
-  if (call.open_parts > 1) host_.deadlines.set(call.options.deadline, call);
-  --call.open_parts;
-  finish_if_done(call);
-}
-
-void Appends::close_part(AppendCall& call, std::size_t part) {
-  call.parts[part].open = false;
-  --call.open_parts;
-  finish_if_done(call);
-}
-
-void Appends::finish_if_done(AppendCall& call) {
-  if (call.open_parts != 0) return;
-  calls_.remove(call);
-  call.waiter().on_appended();
-}
-
-void Appends::on_admitted(replica::TicketId ticket, AppendOutcome&& outcome) {
-  AppendCall* const call = calls_.find(ticket);
-  if (call == nullptr || !call->parts[part_of(ticket)].open) return;
-  const bool refused = outcome.error != ErrorCode::none;
-  call->parts[part_of(ticket)].outcome = std::move(outcome);
-  if (refused) close_part(*call, part_of(ticket));
-}
-
-void Appends::on_answered(replica::TicketId ticket, ErrorCode error) {
-  AppendCall* const call = calls_.find(ticket);
-  if (call == nullptr || !call->parts[part_of(ticket)].open) return;
-  AppendOutcome& outcome = call->parts[part_of(ticket)].outcome;
-  outcome.error = error;
-  if (error != ErrorCode::none) outcome.base_offset = no_offset;
-  close_part(*call, part_of(ticket));
-}
-
-// As DelayedProduce.onExpiration: what is not acknowledged by now is REQUEST_TIMED_OUT, and may be in the log.
-void Appends::on_append_expired(AppendCall& call) {
-  ++host_.counters.timeouts;
-  for (std::size_t i = 0; i < call.parts.size(); ++i) {
-    AppendCall::Part& part = call.parts[i];
-    if (!part.open) continue;
-    part.partition->forget(call.ticket(i));
-    part.outcome.error = ErrorCode::request_timed_out;
-    part.open = false;
-    --call.open_parts;
-  }
-  finish_if_done(call);
-}
-
-namespace {
-
 constexpr std::size_t queue_max = 10'000;
-// Of one log, until appends that ask for no acknowledgement wait for the disk too.
+// Unwritten bytes per log above which acks=0 appends also wait for the disk.
 constexpr std::uint64_t unwritten_max = std::uint64_t{4} << 20;
-// Up to this size records that wait are copied: they may be a small part of memory that many requests share.
+// Queued records up to this size are copied, so that they do not pin a large shared buffer.
 constexpr std::size_t shared_records_max = std::size_t{16} << 10;
 
 Slice lasting(const Slice& records) {
@@ -262,7 +92,7 @@ void Partition::pump() {
   }
 }
 
-// Validates a small append on the spot.
+// Small appends are validated synchronously.
 void Partition::begin(AppendJob& job) {
   const records::ProduceTerms terms{.origin = job.right.origin,
                                     .zstd_allowed = job.options.zstd_allowed,
@@ -278,7 +108,7 @@ void Partition::begin(AppendJob& job) {
       }
     }
   }
-  // It begins again: what was done so far is one slice.
+  // Validation starts over, which wastes at most one slice of work.
   ++counters_.validations_sliced;
   validating_ = true;
   validating_ticket_ = job.ticket;
@@ -305,7 +135,7 @@ void Partition::finish(AppendJob& job, ByteView batch, const records::Verdict& v
 }
 
 void Partition::admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict) {
-  // A validation may have taken several turns.
+  // The state may have changed during a sliced validation.
   const ErrorCode error = check_append(job);
   if (error != ErrorCode::none) {
     refuse(job, error);
@@ -360,10 +190,10 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
   switch (job.options.acks) {
     case Acks::none:
       if (store_.unwritten_bytes() <= unwritten_max) {
-        appends_.on_answered(ticket, ErrorCode::none);
+        appends_.on_completed(ticket, ErrorCode::none);
         break;
       }
-      [[fallthrough]];  // the disk is behind: without this, memory would hold what it cannot take
+      [[fallthrough]];  // backpressure: the disk is behind
     case Acks::leader:
       leader_->wait(ticket, decision.last_offset + 1, replica::Need::local);
       settle();
@@ -375,7 +205,7 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
   }
 }
 
-TransactionAnswer Partition::begin_transaction(const TransactionQuery& query) {
+TransactionResult Partition::begin_transaction(const TransactionQuery& query) {
   if (const ErrorCode error = check_leader(no_epoch); error != ErrorCode::none) return {.error = error};
   log::ProducerTable& producers = store_.admission().mutable_producers();
   const log::ProducerEntry* const known = producers.find(query.producer_id);
@@ -387,7 +217,7 @@ TransactionAnswer Partition::begin_transaction(const TransactionQuery& query) {
   facts.base_sequence = query.base_sequence;
   const log::VerificationGuard guard = producers.start_verification(
       facts, query.bumps_epochs ? log::EpochBump::supported : log::EpochBump::unsupported, reactor_.wall_now());
-  // Too many wait for their coordinators: the client tries again on this one.
+  // Too many verifications are pending. Clients retry on this error.
   if (guard == log::no_guard) return {.error = ErrorCode::not_enough_replicas};
   return {.guard = guard};
 }

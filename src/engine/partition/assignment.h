@@ -1,7 +1,8 @@
-// What the metadata says of one partition that has a replica on this node. Made from the image by the listener of
-// metadata changes; the host acts on it.
+// The metadata of one partition that has a replica on this node. Built from the metadata image and passed to
+// ReplicaManager::assign().
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -18,17 +19,22 @@ struct Assignment {
   Uuid directory;     // zero: any
   NodeId leader = no_node;
   Epoch leader_epoch = no_epoch;
-  std::int32_t partition_epoch = -1;  // counts every change of the partition, a new leader among them
+  std::int32_t partition_epoch = -1;  // incremented by every change, including a new leader
   std::vector<NodeId> replicas;
   std::vector<NodeId> in_sync;
-  // Of `replicas`, what a reassignment brings and what it takes away when the new ones are in sync (KIP-455).
+  // The replicas that a reassignment adds, and those it removes once the new ones are in sync (KIP-455).
   std::vector<NodeId> adding;
   std::vector<NodeId> removing;
-  // Out of the in-sync set, and yet with every committed record, for the watermark stands still while there are too few
-  // in sync (KIP-966).
+  // Eligible leader replicas: outside the ISR, but known to hold every committed record (KIP-966).
   std::vector<NodeId> eligible;
-  // `recovering` after an unclean election, until the new leader has cleaned up and said so (KIP-704).
+  // `recovering` after an unclean election, until the new leader reports that it has recovered (KIP-704).
   metadata::LeaderRecovery recovery = metadata::LeaderRecovery::recovered;
+};
+
+// A log that is not in the directory that its assignment names.
+struct MisplacedLog {
+  TopicPartition partition;
+  std::size_t directory = 0;  // where it is
 };
 
 }  // namespace highwater::engine

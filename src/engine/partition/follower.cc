@@ -1,4 +1,4 @@
-// The following side of a partition: records come as the leader's log has them, with its offsets and epochs.
+// The follower side of a partition: appends the leader's batches with their offsets and epochs unchanged.
 #include "engine/partition/follower.h"
 
 #include <algorithm>
@@ -16,13 +16,13 @@ void Partition::follow(NodeId leader) {
   if (is_new) {
     following_.leader = leader;
     following_.epoch = leader_epoch_;
-    following_.is_answered = false;
+    following_.has_response = false;
     following_.leaders_high_watermark = 0;
     following_.leaders_log_start = 0;
   }
-  tell_waiters();
+  notify_waiters();
   if (leader == no_node) return;
-  // An epoch in which this replica led and appended nothing is not that of the records to come.
+  // Drops an epoch in which this replica was leader but appended nothing.
   if (is_new && store_.admission().mutable_epochs().truncate_from_end(store_.end())) store_.note_epochs_changed();
   events_.on_following(*this);
 }
@@ -32,9 +32,9 @@ bool Partition::follows(NodeId leader, Epoch epoch) const {
          leader_epoch_ == epoch;
 }
 
-FetchPlace Partition::fetch_place() const {
+FetchPosition Partition::fetch_position() const {
   const Offset end = store_.end();
-  FetchPlace place{.offset = end, .log_start = store_.start()};
+  FetchPosition place{.offset = end, .log_start = store_.start()};
   if (end > store_.start() && !HW_PLANTED("fetch_without_epoch"))
     place.last_epoch = store_.admission().epochs().epoch_at(end - 1).value_or(no_epoch);
   return place;
@@ -45,14 +45,13 @@ bool Partition::may_fetch() const {
          log::may_ask_behind(store_.end(), store_.committed_end(), following_.leaders_high_watermark);
 }
 
-CopyOutcome Partition::copy(ByteView records, const LeadersAnswer& answer) {
+CopyOutcome Partition::copy(ByteView records, const LeaderResponse& answer) {
   using Kind = CopyOutcome::Kind;
   if (!follows(answer.leader, answer.leader_epoch) || answer.fetched_from != store_.end())
     return {.kind = Kind::outdated};
   if (!store_.ready()) return {.kind = Kind::not_now};
   const log::FollowerPlan plan = store_.admission().plan(records, leader_epoch_);
-  // A leader cannot tell a follower whose records differ from those that the leader has deleted: its epochs no longer
-  // reach back to there.
+  // The leader cannot detect divergence in a range it has deleted, because its epoch cache no longer covers it.
   const bool has_nothing_of_leader = store_.start() == store_.end() || store_.end() <= answer.log_start;
   if (plan.reject == log::FollowerReject::below_log_end && has_nothing_of_leader)
     return {.kind = Kind::begins_before, .first = plan.first_offset};
@@ -64,19 +63,19 @@ CopyOutcome Partition::copy(ByteView records, const LeadersAnswer& answer) {
     appended_bytes_ += batch->bytes.size();
     above_watermark_.push_back({facts.last_offset + 1, appended_bytes_});
   }
-  following_.is_answered = true;
+  following_.has_response = true;
   following_.leaders_high_watermark = std::max(following_.leaders_high_watermark, answer.high_watermark);
   following_.leaders_log_start = std::max(following_.leaders_log_start, answer.log_start);
   note_copied();
   return {.bytes = plan.bytes};
 }
 
-// What the leader says of its watermark and its start holds here as far as the log goes that a power cut would leave.
+// Adopts the leader's high watermark and log start, up to the locally committed end.
 void Partition::note_copied() {
   const Offset high_watermark = std::min(following_.leaders_high_watermark, store_.committed_end());
   if (high_watermark > high_watermark_) note_watermark(high_watermark);
-  if (start_to_follow().has_value() && !following_.start_moves) events_.on_leaders_start(*this);
-  tell_waiters();
+  if (start_to_follow().has_value() && !following_.start_moves) events_.on_leader_log_start(*this);
+  notify_waiters();
 }
 
 std::optional<Offset> Partition::start_to_follow() const {
@@ -94,7 +93,7 @@ std::optional<Offset> Partition::begin_following_start() {
 void Partition::end_following_start(Offset start) {
   following_.start_moves = false;
   if (online_ && start <= high_watermark_) advance_start(start, "leader offset increment");
-  tell_waiters();
+  notify_waiters();
 }
 
 void Partition::begin_at(Offset start) {
@@ -113,8 +112,8 @@ bool Partition::may_acknowledge(Offset end) const {
   return !following_.start_moves && store_.committed_end() >= std::min(end, store_.end());
 }
 
-// Also when the log became shorter, or this replica follows nobody any more: then there is nothing to wait for.
-void Partition::tell_waiters() {
+// Also releases waiters when the log was truncated or the replica stopped following.
+void Partition::notify_waiters() {
   const bool waits = following_.leader != no_node && online_ && !resigned_;
   std::erase_if(following_.waiters, [&](Following::Waiter& waiter) {
     if (waits && !may_acknowledge(waiter.end)) return false;

@@ -1,5 +1,5 @@
-// What a partition knows while it follows, and what passes between it and whoever fetches for it (engine/fetcher).
-// Kafka: ReplicaFetcherThread.processPartitionData.
+// The follower state of a partition, and the values it exchanges with engine/fetcher. Kafka:
+// ReplicaFetcherThread.processPartitionData.
 #pragma once
 
 #include <vector>
@@ -9,17 +9,17 @@
 
 namespace highwater::engine {
 
-// What the next fetch says of this replica.
-struct FetchPlace {
+// The offsets to send in the next fetch request.
+struct FetchPosition {
   Offset offset = 0;            // the end of the log
   Epoch last_epoch = no_epoch;  // of the record before
   Offset log_start = 0;
 };
 
-// A leader's answer about one partition, besides its records.
-struct LeadersAnswer {
+// The leader's fetch response for one partition, without the records.
+struct LeaderResponse {
   NodeId leader = no_node;
-  Epoch leader_epoch = no_epoch;  // that the request named
+  Epoch leader_epoch = no_epoch;  // as sent in the request
   Offset fetched_from = 0;
   Offset high_watermark = 0;
   Offset log_start = 0;
@@ -27,12 +27,12 @@ struct LeadersAnswer {
 
 struct CopyOutcome {
   enum class Kind : std::uint8_t {
-    copied,    // everything that could be; perhaps nothing
-    outdated,  // it follows somebody else by now, or its log ends elsewhere: the answer is of no use
-    not_now,   // its log takes no appends: it repairs itself, or the disk is full
-    corrupt,   // not batches as a leader's log has them
-    // The leader's first batch begins at `first`, before the end of this log, and the leader has deleted all that this
-    // log holds: the log has to begin anew at `first`.
+    copied,    // possibly zero bytes
+    outdated,  // the leader or the log end changed since the request
+    not_now,   // the log is being repaired, or the disk is full
+    corrupt,   // the batches are invalid
+    // The leader's first batch starts at `first`, before the end of this log, and the leader has deleted all that this
+    // log holds. The log must restart at `first`.
     begins_before,
   };
   Kind kind = Kind::copied;
@@ -48,11 +48,11 @@ struct Following {
 
   NodeId leader = no_node;  // no_node: this replica leads, or nobody does
   Epoch epoch = no_epoch;
-  bool is_answered = false;  // in this epoch
-  // As the leader told them last in this epoch.
+  bool has_response = false;  // in this epoch
+  // The latest values received in this epoch.
   Offset leaders_high_watermark = 0;
   Offset leaders_log_start = 0;
-  bool start_moves = false;  // a new start is being written down; the next fetch tells it
+  bool start_moves = false;  // a new start offset is being checkpointed; fetching waits for it
   std::vector<Waiter> waiters;
 };
 

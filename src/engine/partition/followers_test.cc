@@ -1,7 +1,7 @@
 // What a leader does for the fetches of its followers.
 #include <optional>
 
-#include "engine/partition/test_rig.h"
+#include "engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {
@@ -44,21 +44,21 @@ io::Future<std::vector<AppendOutcome>> begin_append(TestNode& node, std::string 
   parts.push_back({test_partition(), one_record(std::move(value))});
   AppendOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(30);
-  return node.door().append(std::move(parts), options);
+  return node.router().append(std::move(parts), options);
 }
 
 io::Task<void> follow_an_append(TestNode& node) {
   co_await node.start(1, 0);
   follow(node, 0);
   const Instant before = node.reactor().now();
-  auto parked = node.door().read(from({0}), as_follower(node, Duration::from_seconds(20)));
+  auto parked = node.router().read(from({0}), as_follower(node, Duration::from_seconds(20)));
   auto append = begin_append(node, "a");
   auto copied = co_await std::move(parked);
   CHECK(copied.front().error == ErrorCode::none);
   CHECK(values_in(copied.front()) == std::vector<std::string>{"a"});
   CHECK(copied.front().high_watermark == 0);
   CHECK_FALSE(append.is_ready());
-  auto next = node.door().read(from({1}), as_follower(node, Duration::from_seconds(1)));
+  auto next = node.router().read(from({1}), as_follower(node, Duration::from_seconds(1)));
   auto appended = co_await std::move(append);
   CHECK(appended.front().error == ErrorCode::none);
   CHECK(node.reactor().now() - before < Duration::from_ms(500));
@@ -76,10 +76,10 @@ io::Task<void> look_again(TestNode& node) {
   follow(node, 0, {test_node_id});
   ReadOptions patient = as_follower(node, Duration::from_seconds(1));
   patient.min_bytes = 1 << 20;
-  auto old = node.door().read(from({0}), patient);
+  auto old = node.router().read(from({0}), patient);
   auto appended = co_await node.append(one_record("a"));
   CHECK(appended.error == ErrorCode::none);
-  auto newer = node.door().read(from({1}), as_follower(node, Duration()));
+  auto newer = node.router().read(from({1}), as_follower(node, Duration()));
   auto nothing = co_await std::move(newer);
   CHECK(nothing.front().records.empty());
   CHECK(known_end(node) == 1);
@@ -103,7 +103,7 @@ io::Task<void> wait_on_two_cores(TestNode& node) {
   }
   ReadOptions patient = as_follower(node, Duration::from_seconds(1));
   patient.min_bytes = 1 << 20;
-  auto waiting = node.door().read(from({0, 0}), patient);
+  auto waiting = node.router().read(from({0, 0}), patient);
   co_await pause(node, Duration::from_ms(500));
   for (std::int32_t index = 0; index < 2; ++index) CHECK(known_end(node, index) == 0);
   auto read = co_await std::move(waiting);
@@ -121,10 +121,10 @@ io::Task<void> fetch_after_restart(TestNode& node) {
   ReadOptions now = as_follower(node, Duration());
   now.replica_epoch = 9;
   const std::vector<ReadPart> beginning = from({0});
-  auto later = co_await node.door().read(beginning, now);
+  auto later = co_await node.router().read(beginning, now);
   CHECK(later.front().error == ErrorCode::none);
   now.replica_epoch = 8;
-  auto former = co_await node.door().read(beginning, now);
+  auto former = co_await node.router().read(beginning, now);
   CHECK(former.front().error == ErrorCode::not_leader_or_follower);
 }
 
@@ -133,9 +133,9 @@ TEST_CASE("a broker's former life may not fetch any more") {
   rig.run(fetch_after_restart);
 }
 
-io::Task<void> delete_records(TestNode& node, DeleteQuery query, std::optional<DeleteAnswer>& answer) {
+io::Task<void> delete_records(TestNode& node, DeleteQuery query, std::optional<DeleteResult>& answer) {
   std::vector<DeleteQuery> queries{query};
-  auto answers = co_await node.door().delete_records(std::move(queries));
+  auto answers = co_await node.router().delete_records(std::move(queries));
   answer = answers.front();
 }
 
@@ -149,17 +149,17 @@ io::Task<void> delete_with_a_follower(TestNode& node) {
   }
   std::vector<ReadPart> parts = from({3});
   parts.front().log_start_offset = 0;
-  auto copied = co_await node.door().read(parts, as_follower(node, Duration()));
+  auto copied = co_await node.router().read(parts, as_follower(node, Duration()));
   CHECK(copied.front().high_watermark == 3);
-  auto parked = node.door().read(parts, as_follower(node, Duration::from_seconds(20)));
-  std::optional<DeleteAnswer> answer;
+  auto parked = node.router().read(parts, as_follower(node, Duration::from_seconds(20)));
+  std::optional<DeleteResult> answer;
   node.tasks.spawn(
       delete_records(node, {test_partition(), 2, node.reactor().now() + Duration::from_seconds(5)}, answer));
   auto told = co_await std::move(parked);
   CHECK(told.front().log_start_offset == 2);
   CHECK_FALSE(answer.has_value());
   parts.front().log_start_offset = 2;
-  auto next = co_await node.door().read(parts, as_follower(node, Duration()));
+  auto next = co_await node.router().read(parts, as_follower(node, Duration()));
   CHECK(next.front().error == ErrorCode::none);
   co_await pause(node, Duration::from_ms(50));
   REQUIRE(answer.has_value());
@@ -181,13 +181,13 @@ io::Task<void> hold_back(TestNode& node) {
   throttle.set_topic(test_partition().topic_id, {.all = true, .some = {}});
   throttle.set_rate(1);
   const std::vector<ReadPart> beginning = from({0});
-  auto first = co_await node.door().read(beginning, as_follower(node, Duration()));
+  auto first = co_await node.router().read(beginning, as_follower(node, Duration()));
   CHECK(values_in(first.front()) == std::vector<std::string>{"a"});
-  auto second = co_await node.door().read(beginning, as_follower(node, Duration::from_ms(500)));
+  auto second = co_await node.router().read(beginning, as_follower(node, Duration::from_ms(500)));
   CHECK(second.front().error == ErrorCode::none);
   CHECK(second.front().size() == 0);
   throttle.set_rate(quota::ReplicationThrottle::unlimited);
-  auto third = co_await node.door().read(beginning, as_follower(node, Duration()));
+  auto third = co_await node.router().read(beginning, as_follower(node, Duration()));
   CHECK(values_in(third.front()) == std::vector<std::string>{"a"});
 }
 
@@ -201,13 +201,13 @@ io::Task<void> read_elsewhere(TestNode& node) {
   node.host().set_brokers({{test_node_id, {1, true, "a"}}, {follower, {1, true, "b"}}});
   follow(node, 0);
   const std::vector<ReadPart> beginning = from({0});
-  auto fetched = co_await node.door().read(beginning, as_follower(node, Duration()));
+  auto fetched = co_await node.router().read(beginning, as_follower(node, Duration()));
   CHECK(fetched.front().error == ErrorCode::none);
   ReadOptions consumer;
   consumer.deadline = node.reactor().now() + Duration::from_seconds(5);
   consumer.may_read_from_follower = true;
   consumer.rack = "b";
-  auto sent = co_await node.door().read(beginning, consumer);
+  auto sent = co_await node.router().read(beginning, consumer);
   CHECK(sent.front().preferred_replica == follower);
   CHECK(sent.front().error == ErrorCode::none);
 
@@ -218,11 +218,11 @@ io::Task<void> read_elsewhere(TestNode& node) {
   assignment.replicas = assignment.in_sync = {test_node_id, follower};
   node.host().assign(std::move(assignment), {});
   consumer.deadline = node.reactor().now();
-  auto served = co_await node.door().read(beginning, consumer);
+  auto served = co_await node.router().read(beginning, consumer);
   CHECK(served.front().error == ErrorCode::none);
   CHECK(served.front().preferred_replica == no_node);
   consumer.may_read_from_follower = false;
-  auto refused = co_await node.door().read(beginning, consumer);
+  auto refused = co_await node.router().read(beginning, consumer);
   CHECK(refused.front().error == ErrorCode::not_leader_or_follower);
 }
 

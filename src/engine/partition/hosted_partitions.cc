@@ -16,7 +16,7 @@ HostedPartition* HostedPartitions::find(const TopicPartition& id) {
   return found == by_id_.end() ? nullptr : found->second;
 }
 
-std::unique_ptr<Partition> HostedPartitions::take_out(const TopicPartition& id) {
+std::unique_ptr<Partition> HostedPartitions::extract(const TopicPartition& id) {
   by_id_.erase(id);
   const auto found = all_.find(id);
   std::unique_ptr<Partition> partition = std::move(found->second.partition);
@@ -28,9 +28,9 @@ Result<HostedPartition*, ErrorCode> HostedPartitions::serving(const TopicPartiti
   if (stopping_) return std::unexpected(ErrorCode::not_leader_or_follower);
   const auto found = by_id_.find(id);
   if (found == by_id_.end()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
-  // Clients ask again when the leader is not there yet; of an unknown partition they read the metadata anew.
+  // Clients retry on NOT_LEADER_OR_FOLLOWER, and refresh their metadata for an unknown partition.
   if (found->second->is_opening()) return std::unexpected(ErrorCode::not_leader_or_follower);
-  if (found->second->is_going()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
+  if (found->second->is_being_removed()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
   return found->second;
 }
 
@@ -40,7 +40,7 @@ LogPosition position_of(const Partition& partition) {
   position.directory = partition.identity().directory;
   position.topic = partition.identity().topic;
   position.index = partition.identity().id.index;
-  // What is about to be cut counts no more.
+  // Excludes records that are about to be truncated.
   position.recovery_point = std::min(store.durable_end(), partition.kept_end());
   position.high_watermark = partition.high_watermark();
   position.log_start = std::min(store.start(), partition.kept_end());
@@ -49,30 +49,18 @@ LogPosition position_of(const Partition& partition) {
   return position;
 }
 
-LogPosition position_of(const FoundLog& log) {
-  LogPosition position;
-  position.directory = log.directory;
-  position.topic = log.topic;
-  position.index = log.index;
-  position.recovery_point = log.recovery_point;
-  position.high_watermark = log.high_watermark.value_or(log.log_start);
-  position.log_start = log.log_start;
-  position.compacted_to = log.compacted_to;
-  return position;
-}
-
 std::vector<LogPosition> HostedPartitions::positions() const {
   std::vector<LogPosition> positions;
   for (const auto& [id, hosted] : all_) {
-    if (hosted.is_going()) continue;
+    if (hosted.is_being_removed()) continue;
     if (hosted.state == HostedPartition::State::moving && hosted.future->position.has_value())
       positions.push_back(*hosted.future->position);
     if (hosted.has_open_log()) {
       positions.push_back(position_of(*hosted.partition));
-    } else if (hosted.before.has_value()) {
-      positions.push_back(position_of(*hosted.before));
+    } else if (hosted.found.log.has_value()) {
+      positions.push_back(position_of(*hosted.found.log));
     }
-    for (const FoundLog& twin : hosted.twins) positions.push_back(position_of(twin));
+    for (const FoundLog& duplicate : hosted.found.duplicates) positions.push_back(position_of(duplicate));
   }
   return positions;
 }

@@ -1,6 +1,5 @@
-// The partitions of one core, each from its assignment until its log is gone, and who may be asked. Owned by the core's
-// PartitionHost; whoever changes the state of one says so at HostedPartition::State. Kafka: HostedPartition and
-// ReplicaManager.allPartitions.
+// The table of one core's replicas, each with its lifecycle state from assignment until its log is removed. Owned by
+// the ReplicaManager. Kafka: HostedPartition, ReplicaManager.allPartitions.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -11,104 +10,92 @@
 #include <string>
 #include <vector>
 
+#include "engine/log_dirs/found_logs.h"
+#include "engine/log_dirs/log_copy.h"
+#include "engine/log_dirs/log_dirs.h"
 #include "engine/partition/assignment.h"
-#include "engine/partition/directories.h"
 #include "engine/partition/outcomes.h"
 #include "engine/partition/partition.h"
-#include "engine/partition/under_way.h"
 #include "foundation/base/result.h"
+#include "io/wait_group.h"
 #include "machines/configs/topic_settings.h"
 
 namespace highwater::engine {
 
-// A copy of a log in another directory, in the making.
-struct FutureLog {
-  std::uint64_t number = 0;  // of the move: a later one calls it off
-  std::size_t directory = 0;
-  std::string path;
-  std::map<std::string, std::uint64_t> copied;  // names and bytes of files
-  std::uint64_t copied_bytes = 0;
-  Offset copied_end = 0;
-  std::optional<LogPosition> position;  // once it may have the log's name: it counts for the checkpoints then
-};
-
 struct HostedPartition {
-  //   opening ─┬─ open ── moving ── opening     assigned; asked to move; closed here, to be opened there or here
-  //            ├─ no_room ── opening            tried again
-  //            └─ failed                        for the life of this process
-  // Each goes to `removing` when its partition is removed, opening and moving by way of `doomed`; one that has
-  // no files yet is gone as soon as its turn comes.
+  //   opening ─┬─ open ── moving ── opening     closed for a move, then reopened
+  //            ├─ no_space ── opening           retried
+  //            └─ failed                        until the process restarts
+  // Removal leads from any state to `removing`; from opening and moving it goes through `cancelled`.
   enum class State : std::uint8_t {
-    opening,   // its log is made or opened
-    open,      // it may have gone offline since
-    moving,    // nobody is served until its log is open again, in another directory or where it was
-    no_room,   // its log could not be made or opened for want of space
-    failed,    // its log could not be opened
-    doomed,    // its log is made, opened or moved, and removed as soon as that has ended
-    removing,  // its log is renamed
+    opening,    // the log is being created or opened
+    open,       // it may have gone offline since
+    moving,     // not served until the log is reopened, in the new directory or the old one
+    no_space,   // creating or opening failed because the disk is full
+    failed,     // its log could not be opened
+    cancelled,  // to be removed as soon as opening or moving has finished
+    removing,   // the folder is being renamed
   };
   State state = State::opening;
   Assignment assignment;
   configs::TopicSettings settings;
-  std::unique_ptr<Partition> partition;   // none before it is opened for the first time
-  UnderWay users;                         // whoever needs its log to stay as it is
-  bool has_folder = false;                // the folder of its name is its own, be it made in part
-  bool is_wanted_again = false;           // it was assigned while it is going: made anew when it is gone
-  std::optional<std::size_t> missing_in;  // a directory that was away at the start: nothing is made in its place
+  std::unique_ptr<Partition> partition;   // null until it is first opened
+  io::WaitGroup users;                    // tasks that need the log to stay open
+  bool has_folder = false;                // it owns the folder of its name, even if that is incomplete
+  bool is_reassigned = false;             // assigned again during removal: recreated afterwards
+  std::optional<std::size_t> missing_in;  // a missing directory that may hold the log, so none is created
 
-  // opening, no_room, failed: what is known of its log; nothing of a new one.
-  std::optional<FoundLog> before;
-  std::vector<FoundLog> twins;   // in other directories, until one is chosen; with `before`
-  std::vector<FoundLog> copies;  // that moves left, until the log is open
-  // open, moving: on its way to another directory of this node.
+  FoundReplica found;  // while opening, no_space or failed
+  // Set while the log is moving to another directory.
   std::optional<FutureLog> future;
 
-  // opening: whoever can wait until it is not; each is told by Openings.
+  // Completed by ReplicaOpener when opening has finished.
   std::vector<io::Promise<io::Done>> waiters;
 
-  // Its log is new, and there in a moment.
-  bool is_being_made() const { return state == State::opening && !before.has_value() && !missing_in.has_value(); }
-  // Then assignments and settings take effect when that has ended.
-  bool is_opening() const { return state == State::opening || state == State::moving || state == State::doomed; }
-  bool is_going() const { return state == State::doomed || state == State::removing; }
+  bool is_being_created() const { return state == State::opening && !found.log.has_value() && !missing_in.has_value(); }
+  // If true, new assignments and settings are applied once the log is open.
+  bool is_opening() const { return state == State::opening || state == State::moving || state == State::cancelled; }
+  bool is_being_removed() const { return state == State::cancelled || state == State::removing; }
   bool has_open_log() const { return state == State::open || state == State::moving; }
   bool is_online() const { return state == State::open && partition->online(); }
-  // Something of its log is in the directories of this node, whole or not.
-  bool has_files() const { return has_folder || before.has_value() || !twins.empty() || !copies.empty(); }
+  // Whether any file of the log exists on this node.
+  bool has_files() const { return has_folder || !found.empty(); }
 };
 
 class HostedPartitions {
  public:
   using Map = std::map<TopicPartition, HostedPartition>;
 
-  // Makes an entry, or gives the one that is there.
+  // Returns the entry, creating it if necessary.
   HostedPartition& add(const TopicPartition& id);
   HostedPartition& at(const TopicPartition& id) { return all_.at(id); }
-  // In whatever state; null when there is none.
+  // Returns the entry in any state, or null.
   HostedPartition* find(const TopicPartition& id);
-  // Its entry goes.
-  std::unique_ptr<Partition> take_out(const TopicPartition& id);
+  // Erases the entry.
+  std::unique_ptr<Partition> extract(const TopicPartition& id);
   Map& all() { return all_; }
   const Map& all() const { return all_; }
 
-  // One that answers requests: open, or with KAFKA_STORAGE_ERROR. Never null; else what a request hears.
+  // Returns the replica if it takes requests (an offline one fails them itself), else the error for the response.
   Result<HostedPartition*, ErrorCode> serving(const TopicPartition& id) const;
-  // From now on none does.
+  // Makes serving() fail for all replicas.
   void stop_serving() { stopping_ = true; }
   bool is_stopping() const { return stopping_; }
 
-  // Where each log stands, those that are not open as the checkpoints said before; none that is going, so that the
-  // checkpoints, which are written whole, forget it.
+  // Returns the offsets to checkpoint. Logs that are not open keep their previous values; logs being removed are
+  // omitted.
   std::vector<LogPosition> positions() const;
+
+  // Counts the logs being opened, moved, removed or closed. Shutdown waits for them.
+  io::WaitGroup& operations() { return operations_; }
 
  private:
   Map all_;
   absl::flat_hash_map<TopicPartition, HostedPartition*, TopicPartitionHash> by_id_;  // for requests; never iterated
+  io::WaitGroup operations_;
   bool stopping_ = false;
 };
 
 LogPosition position_of(const Partition& partition);
-// What the checkpoints said.
-LogPosition position_of(const FoundLog& log);
 
 }  // namespace highwater::engine

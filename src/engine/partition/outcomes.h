@@ -1,5 +1,5 @@
-// What goes into the door of the partitions and what comes out. Values only; nothing here belongs to a core.
-// Offsets and epochs of -1 are Kafka's "none"; timestamps are milliseconds since 1970.
+// Parameters and results of appends, reads and offset lookups. Plain values that may cross cores. An offset or epoch of
+// -1 means "none"; timestamps are milliseconds since 1970.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +21,7 @@ using api::ErrorCode;
 
 enum class Acks : std::int8_t { none = 0, leader = 1, all = -1 };
 
-// Who writes, and on what right a batch enters a log that has no open transaction of its producer (KIP-890).
+// The origin of a write, and what permits it to open a transaction in the log (KIP-890).
 enum class Verification : std::uint8_t { required, waived };
 struct WriteRight {
   records::AppendOrigin origin = records::AppendOrigin::client;
@@ -33,7 +33,7 @@ struct WriteRight {
 
 struct AppendPart {
   TopicPartition partition;
-  Slice records;  // part of the request frame; the door owns these bytes from the call on and may patch them
+  Slice records;  // part of the request frame; the append takes ownership and may modify the bytes
   WriteRight right = {};
 };
 
@@ -72,15 +72,14 @@ struct ReadOptions {
   Isolation isolation = Isolation::read_uncommitted;
   std::size_t min_bytes = 1;
   std::size_t max_bytes = INT32_MAX;
-  Instant deadline;          // long poll until then; a past one answers at once
+  Instant deadline;          // end of the long poll; one in the past means no wait
   NodeId replica = no_node;  // -1: a consumer
   BrokerEpoch replica_epoch = -1;
-  bool has_arrived_now = true;  // false: the door looks again for a request that waits
-  // A consumer that knows followers may read from one, and is sent to the one in its own rack; empty: to none
-  // (KIP-392).
+  bool has_arrived_now = true;  // false when the router re-reads for a waiting request
+  // Fetch from follower (KIP-392). A consumer with a non-empty rack is redirected to a replica in that rack.
   bool may_read_from_follower = false;
   std::string rack = {};
-  // Records may come as a part of a file, for those who only send them on.
+  // Allows records to be returned as a file range, for zero-copy sends.
   bool may_stay_in_file = false;
 };
 
@@ -100,19 +99,19 @@ struct ReadOutcome {
   Offset high_watermark = no_offset;
   Offset last_stable_offset = no_offset;
   Offset log_start_offset = no_offset;
-  Offset readable_end = no_offset;  // for whom asked
+  Offset readable_end = no_offset;  // for this reader
   std::optional<DivergingEpoch> diverging;
   std::vector<AbortedTransaction> aborted;  // read_committed only
-  std::vector<Slice> records;               // whole from the first batch on, may end inside a batch
-  FilePart file;                            // the same as a part of a file, instead of `records`
-  // What counts for min_bytes: also bytes that are there and did not fit the limits (DelayedFetch.tryComplete).
+  std::vector<Slice> records;               // starts at a batch boundary, may end inside a batch
+  FilePart file;                            // a file range, instead of `records`
+  // Bytes that count towards min_bytes, including those that did not fit the limits (DelayedFetch.tryComplete).
   std::size_t readable = 0;
   NodeId preferred_replica = no_node;  // where the consumer should read instead
-  bool tells_news = false;             // to a follower: another watermark or start of the log
+  bool has_offset_update = false;      // for followers: the high watermark or log start changed
 
-  // What ends a wait, however few bytes there are.
+  // Whether the fetch must complete regardless of min_bytes.
   bool must_tell() const {
-    return error != ErrorCode::none || diverging.has_value() || tells_news || preferred_replica != no_node;
+    return error != ErrorCode::none || diverging.has_value() || has_offset_update || preferred_replica != no_node;
   }
   std::size_t size() const {
     std::size_t sum = file.length;
@@ -133,10 +132,10 @@ struct OffsetQuery {
   TopicPartition partition;
   Epoch current_leader_epoch = no_epoch;
   std::int64_t timestamp = latest_timestamp;
-  NodeId replica = no_node;  // who follows is told the end of the log as the latest offset
+  NodeId replica = no_node;  // for a follower, the latest offset is the log end
 };
 
-struct OffsetAnswer {
+struct OffsetResult {
   ErrorCode error = ErrorCode::none;
   std::int64_t timestamp = -1;
   Offset offset = no_offset;

@@ -29,7 +29,7 @@ Partition::Partition(Deps deps, Identity identity, const configs::TopicSettings&
 
 Partition::~Partition() {
   online_ = false;
-  tell_waiters();
+  notify_waiters();
 }
 
 io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::optional<Offset> high_watermark) {
@@ -56,7 +56,7 @@ void Partition::assign(const Assignment& assignment) {
   }
   leader_epoch_ = assignment.leader_epoch;
   const bool follows_others = !leader_.has_value() && leader_epoch_ > 0;
-  cease_to_lead();
+  stop_leading();
   if (assignment.leader == identity_.self) {
     if (follows_others) store_.admission().mutable_producers().on_leading_after_others(reactor_.now());
     if (store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
@@ -71,23 +71,23 @@ void Partition::assign(const Assignment& assignment) {
     start.lag_max = lag_max_;
     leader_.emplace(std::move(start), brokers_);
     high_watermark_ = leader_->high_watermark();
-    // A leader without others has it at the end of its log at once, and may never hear of a further one.
+    // A sole replica's high watermark jumps to the log end at once, and no further update may follow.
     store_.admission().mutable_producers().on_high_watermark(high_watermark_);
     settle();
     events_.on_leading(*this);
   }
   follow(leader_.has_value() ? no_node : assignment.leader);
-  events_.on_news(*this);
+  events_.on_change(*this);
 }
 
-// The phrases of UnifiedLog.truncateTo.
+// Uses the log wording of UnifiedLog.truncateTo.
 ErrorCode Partition::begin_truncation(Offset end, LeaderHas leader) {
   if (!online_) return ErrorCode::kafka_storage_error;
   if (leader_.has_value() || truncating_to_.has_value()) return ErrorCode::not_leader_or_follower;
   if (end < 0) return ErrorCode::offset_out_of_range;
   if (end < high_watermark_ && leader == LeaderHas::other_records)
-    log_of_its_own().warn("Truncating {} to offset {} below high watermark {}", name_, end, high_watermark_);
-  if (end < store_.end()) log_of_its_own().info("Truncating to offset {}", end);
+    segment_logger().warn("Truncating {} to offset {} below high watermark {}", name_, end, high_watermark_);
+  if (end < store_.end()) segment_logger().info("Truncating to offset {}", end);
   truncating_to_ = end;
   high_watermark_ = replica::watermark_in(high_watermark_, end);
   forget_above(end);
@@ -96,7 +96,7 @@ ErrorCode Partition::begin_truncation(Offset end, LeaderHas leader) {
 
 void Partition::end_truncation() {
   truncating_to_.reset();
-  // The producers were built anew, as if nothing were committed.
+  // Truncation rebuilt the producer state as if nothing were committed.
   store_.admission().mutable_producers().on_high_watermark(high_watermark_);
 }
 
@@ -113,13 +113,13 @@ void Partition::configure(const configs::TopicSettings& settings) {
   }
 }
 
-void Partition::cease_to_lead() {
+void Partition::stop_leading() {
   if (!leader_.has_value()) return;
   leader_->on_taken_back(-1);
   const replica::Leader::Output output = leader_->take_output();
   leader_.reset();
   for (const replica::Answered& answered : output.answers)
-    appends_.on_answered(answered.ticket, ErrorCode::not_leader_or_follower);
+    appends_.on_completed(answered.ticket, ErrorCode::not_leader_or_follower);
   events_.on_not_leading(*this);
 }
 
@@ -131,9 +131,9 @@ void Partition::resign() {
     refuse(validated, ErrorCode::not_leader_or_follower);
   }
   for (const AppendJob& job : std::exchange(queue_, {})) refuse(job, ErrorCode::not_leader_or_follower);
-  cease_to_lead();
-  tell_waiters();
-  events_.on_news(*this);
+  stop_leading();
+  notify_waiters();
+  events_.on_change(*this);
 }
 
 io::Task<Result<void, StoreError>> Partition::close(std::vector<io::NewFile>& last) {
@@ -169,19 +169,19 @@ void Partition::on_progress() {
   // After a change to fsync durability the durable end is behind what was committed already.
   leader_->on_local_ends({store_.written_end(), std::max(leader_->committed_end(), store_.committed_end())},
                          reactor_.now());
-  // Followers read what is written before the watermark moves: it waits for them.
-  if (!leader_->followers().empty()) events_.on_news(*this);
+  // Followers must be woken now: the high watermark depends on their fetches.
+  if (!leader_->followers().empty()) events_.on_change(*this);
   settle();
 }
 
-// What the epoch's first records took away with them is noted again.
+// Restores the leader's epoch entry, which a rollback of the epoch's first records removes.
 void Partition::on_ready() {
   if (leader_.has_value() && store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
 }
 
 void Partition::on_rolled_back(Offset end) {
   forget_above(end);
-  if (!leader_.has_value()) return tell_waiters();
+  if (!leader_.has_value()) return notify_waiters();
   leader_->on_taken_back(end);
   settle();
 }
@@ -202,8 +202,8 @@ void Partition::fail(const std::string& reason) {
     events_.on_not_leading(*this);
   }
   for (const AppendJob& job : std::exchange(queue_, {})) refuse(job, ErrorCode::kafka_storage_error);
-  tell_waiters();
-  events_.on_news(*this);
+  notify_waiters();
+  events_.on_change(*this);
 }
 
 void Partition::note_watermark(Offset high_watermark) {
@@ -214,29 +214,29 @@ void Partition::note_watermark(Offset high_watermark) {
     above_watermark_.pop_front();
   }
   store_.admission().mutable_producers().on_high_watermark(high_watermark);
-  events_.on_news(*this);
+  events_.on_change(*this);
 }
 
-// The watermark first: who is answered may read what it wrote.
+// Advances the high watermark first, so that an acknowledged producer can read its own writes.
 void Partition::settle() {
   replica::Leader::Output output = leader_->take_output();
   if (output.high_watermark.has_value()) note_watermark(*output.high_watermark);
   for (const replica::Answered& answered : output.answers) {
     switch (answered.answer) {
       case replica::Answer::acknowledged:
-        appends_.on_answered(answered.ticket, ErrorCode::none);
+        appends_.on_completed(answered.ticket, ErrorCode::none);
         break;
       case replica::Answer::too_few_in_sync:
-        appends_.on_answered(answered.ticket, ErrorCode::not_enough_replicas_after_append);
+        appends_.on_completed(answered.ticket, ErrorCode::not_enough_replicas_after_append);
         break;
       case replica::Answer::taken_back:
-        appends_.on_answered(answered.ticket, ErrorCode::kafka_storage_error);
+        appends_.on_completed(answered.ticket, ErrorCode::kafka_storage_error);
         break;
     }
   }
   if (!output.wish.has_value()) return;
-  log_wish(*output.wish);
-  events_.on_in_sync_wish(*this, std::move(*output.wish));
+  log_isr_proposal(*output.wish);
+  events_.on_isr_proposal(*this, std::move(*output.wish));
 }
 
 }  // namespace highwater::engine

@@ -1,4 +1,4 @@
-// What may be read, lookups of offsets, and where the log begins.
+// Read bounds, offset lookups and the log start offset.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -28,7 +28,7 @@ void Partition::note_fetch(const ReadPart& part, const ReadOptions& options) {
   settle();
 }
 
-void Partition::note_told(NodeId follower, const ReadOutcome& outcome) {
+void Partition::note_sent(NodeId follower, const ReadOutcome& outcome) {
   if (leader_.has_value()) leader_->on_told(follower, {outcome.high_watermark, outcome.log_start_offset});
 }
 
@@ -91,9 +91,9 @@ Partition::ReadBounds Partition::prepare_read(const ReadPart& part, const ReadOp
   ReadBounds bounds;
   bounds.readable = true;
   if (options.replica >= 0) {
-    // A follower may hold what is not committed, but never what may still be taken back for want of space.
+    // A follower may read uncommitted records, but none that a full disk could still roll back.
     bounds.upper = store_.written_end();
-    outcome.tells_news = owes_news(options.replica);
+    outcome.has_offset_update = owes_news(options.replica);
   } else {
     bounds.upper = options.isolation == Isolation::read_committed ? last_stable_offset() : high_watermark_;
     if (HW_PLANTED("watermark_off_by_one")) ++bounds.upper;
@@ -110,15 +110,15 @@ void Partition::add_aborted(Offset from, Offset upper, ReadOutcome& outcome) con
 }
 
 // OFFSET_NOT_AVAILABLE until the watermark has reached the beginning of this leader's epoch (KIP-207).
-ErrorCode Partition::find_latest(Isolation isolation, OffsetAnswer& answer) const {
+ErrorCode Partition::find_latest(Isolation isolation, OffsetResult& answer) const {
   if (!leader_->watermark_is_ours()) return ErrorCode::offset_not_available;
   answer.offset = isolation == Isolation::read_committed ? last_stable_offset() : high_watermark_;
   answer.leader_epoch = leader_epoch_;
   return ErrorCode::none;
 }
 
-io::Task<OffsetAnswer> Partition::find_offset(OffsetQuery query, Isolation isolation) {
-  OffsetAnswer answer;
+io::Task<OffsetResult> Partition::find_offset(OffsetQuery query, Isolation isolation) {
+  OffsetResult answer;
   answer.error = check_leader(query.current_leader_epoch);
   if (answer.error != ErrorCode::none) co_return answer;
   if (query.timestamp == latest_timestamp && query.replica >= 0) {
@@ -185,26 +185,26 @@ ErrorCode Partition::move_start(Offset start) {
 bool Partition::advance_start(Offset start, std::string_view reason) {
   if (start <= store_.start()) return true;
   if (!store_.move_start(start).has_value()) return false;
-  log_of_its_own().info("Incremented log start offset to {} due to {}", start, reason);
-  events_.on_news(*this);
+  segment_logger().info("Incremented log start offset to {} due to {}", start, reason);
+  events_.on_change(*this);
   return true;
 }
 
-Logger Partition::log_of_its_own() const {
+Logger Partition::segment_logger() const {
   const std::string directory = identity_.path.substr(0, identity_.path.rfind('/'));
   return logger_.named("org.apache.kafka.storage.internals.log.UnifiedLog",
                        fmt::format("[UnifiedLog partition={}, dir={}] ", name_, directory));
 }
 
-io::Task<bool> Partition::let_go(std::vector<LogStore::Leaving> segments) {
+io::Task<bool> Partition::delete_segments(std::vector<LogStore::Leaving> segments) {
   if (!advance_start(segments.back().end, "segment deletion")) co_return false;
-  Logger told = log_of_its_own();
+  Logger told = segment_logger();
   co_await store_.tell_of(std::move(segments), std::move(told));
   co_return true;
 }
 
-EpochAnswer Partition::find_epoch_end(const EpochQuery& query) const {
-  EpochAnswer answer;
+EpochResult Partition::find_epoch_end(const EpochQuery& query) const {
+  EpochResult answer;
   answer.error = check_leader(query.current_leader_epoch);
   if (answer.error != ErrorCode::none) return answer;
   const log::EpochEnd end = store_.admission().epochs().end_offset_for(query.leader_epoch, store_.end());
@@ -214,7 +214,7 @@ EpochAnswer Partition::find_epoch_end(const EpochQuery& query) const {
   return answer;
 }
 
-bool Partition::add_producers(ProducersAnswer& answer) const {
+bool Partition::add_producers(ProducersResult& answer) const {
   if (!online_) {
     answer = {.error = ErrorCode::kafka_storage_error};
     return false;

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "engine/partition/test_rig.h"
+#include "engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {
@@ -117,7 +117,7 @@ io::Task<void> wait_for_a_record(TestNode& node) {
   parts[0].max_bytes = 1 << 20;
   ReadOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(5);
-  auto read = node.door().read(parts, options);
+  auto read = node.router().read(parts, options);
   CHECK_FALSE(read.is_ready());
   const Instant before = node.reactor().now();
   auto outcome = co_await node.append(one_record("wakes"));
@@ -128,7 +128,7 @@ io::Task<void> wait_for_a_record(TestNode& node) {
   // And one that nothing wakes ends at its deadline.
   parts[0].offset = 1;
   options.deadline = node.reactor().now() + Duration::from_ms(500);
-  auto late = co_await node.door().read(parts, options);
+  auto late = co_await node.router().read(parts, options);
   CHECK(late.front().error == ErrorCode::none);
   CHECK(late.front().records.empty());
   CHECK(node.reactor().now() >= options.deadline);
@@ -145,10 +145,10 @@ io::Task<void> retry_a_batch(TestNode& node) {
   first.push_back({test_partition(), idempotent_batch("once", 0)});
   AppendOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(30);
-  auto original = node.door().append(std::move(first), options);
+  auto original = node.router().append(std::move(first), options);
   std::vector<AppendPart> again;
   again.push_back({test_partition(), idempotent_batch("once", 0)});
-  auto retry = node.door().append(std::move(again), options);
+  auto retry = node.router().append(std::move(again), options);
   // Admitted in the same turn, but not durable yet: neither may be acknowledged.
   CHECK_FALSE(original.is_ready());
   CHECK_FALSE(retry.is_ready());
@@ -188,7 +188,7 @@ io::Task<void> many_partitions(TestNode& node) {
   for (std::int32_t i = 0; i < 8; ++i) parts.push_back({test_partition(i), test_batch({"p" + std::to_string(i)})});
   AppendOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(30);
-  auto outcomes = co_await node.door().append(std::move(parts), options);
+  auto outcomes = co_await node.router().append(std::move(parts), options);
   CHECK(outcomes.size() == 8);
   for (const AppendOutcome& outcome : outcomes) CHECK(outcome.base_offset == 0);
   std::vector<ReadPart> reads(8);
@@ -198,12 +198,12 @@ io::Task<void> many_partitions(TestNode& node) {
   }
   ReadOptions read_options;
   read_options.deadline = node.reactor().now();
-  auto read = co_await node.door().read(reads, read_options);
+  auto read = co_await node.router().read(reads, read_options);
   for (std::size_t i = 0; i < 8; ++i) CHECK(values_in(read[i]) == std::vector<std::string>{"p" + std::to_string(i)});
 
   // Only the first batch of the whole answer may be larger than its partition's limit, whichever core it is from.
   for (ReadPart& part : reads) part.max_bytes = 1;
-  auto tight = co_await node.door().read(reads, read_options);
+  auto tight = co_await node.router().read(reads, read_options);
   CHECK(values_in(tight[0]) == std::vector<std::string>{"p0"});
   for (std::size_t i = 1; i < 8; ++i) CHECK(tight[i].records.empty());
 
@@ -212,7 +212,7 @@ io::Task<void> many_partitions(TestNode& node) {
     part.max_bytes = 1 << 20;
   }
   read_options.deadline = node.reactor().now() + Duration::from_seconds(10);
-  auto parked = node.door().read(reads, read_options);
+  auto parked = node.router().read(reads, read_options);
   auto one = co_await node.append(one_record("late"), Acks::all, 5);
   CHECK(one.base_offset == 1);
   auto woken = co_await std::move(parked);
@@ -322,17 +322,17 @@ io::Task<void> bounds(TestNode& node) {
   parts[0].current_leader_epoch = 2;
   ReadOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(9);
-  auto old = co_await node.door().read(parts, options);
+  auto old = co_await node.router().read(parts, options);
   CHECK(old.front().error == ErrorCode::fenced_leader_epoch);
   parts[0].current_leader_epoch = 4;
-  auto future = co_await node.door().read(parts, options);
+  auto future = co_await node.router().read(parts, options);
   CHECK(future.front().error == ErrorCode::unknown_leader_epoch);
 
   // Who holds no replica may not read as a follower, nor may the leader itself.
   parts[0].current_leader_epoch = no_epoch;
   for (const NodeId claimed : {0, 1, 2, 77}) {
     options.replica = claimed;
-    auto foreign = co_await node.door().read(parts, options);
+    auto foreign = co_await node.router().read(parts, options);
     CHECK(foreign.front().error == ErrorCode::not_leader_or_follower);
   }
 }
@@ -356,7 +356,7 @@ io::Task<void> long_validation(TestNode& node) {
   for (int i = 0; i < 4; ++i) {
     std::vector<AppendPart> parts;
     parts.push_back({test_partition(), i % 2 == 0 ? compressed_megabyte() : one_record("small")});
-    calls.push_back(node.door().append(std::move(parts), options));
+    calls.push_back(node.router().append(std::move(parts), options));
   }
   std::vector<Offset> offsets;
   for (auto& call : calls) {
@@ -409,15 +409,15 @@ io::Task<void> remove_under_load(TestNode& node) {
   }
   ReadOptions read_options;
   read_options.deadline = node.reactor().now() + Duration::from_seconds(20);
-  auto parked = node.door().read(parts, read_options);
+  auto parked = node.router().read(parts, read_options);
   AppendOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(30);
   std::vector<AppendPart> slow;
   slow.push_back({test_partition(), compressed_megabyte()});
-  auto validating = node.door().append(std::move(slow), options);
+  auto validating = node.router().append(std::move(slow), options);
   std::vector<AppendPart> behind;
   behind.push_back({test_partition(), one_record("behind")});
-  auto waiting = node.door().append(std::move(behind), options);
+  auto waiting = node.router().append(std::move(behind), options);
   const Instant before = node.reactor().now();
   node.host_of(0).remove(test_partition(0));
   auto first = co_await std::move(validating);

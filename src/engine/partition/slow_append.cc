@@ -1,6 +1,5 @@
-// Appends that take more than one slice of a turn: large ones are validated in slices, and what must be compressed anew
-// goes to a worker, bytes in, bytes out (rule L1). Later appends to the partition wait behind it, so that the order in
-// which they came is the order of their offsets.
+// Appends that are too slow for one loop iteration (rule L1). Large batches are validated in slices, and recompression
+// runs on a worker. Later appends to the partition queue up, so offsets follow arrival order.
 #include <string>
 #include <utility>
 
@@ -10,7 +9,7 @@
 
 namespace highwater::engine {
 
-// Everything that validation and rewriting need; owned by whoever works on it, also when the partition goes meanwhile.
+// The state of validation and rewriting. Shared with the worker, which may outlive the partition.
 struct Partition::Slow {
   Slow(AppendJob append, const records::TopicRules& with_rules, const records::ProduceTerms& terms,
        std::string partition)
@@ -45,7 +44,7 @@ struct Partition::Slow {
 };
 
 void Partition::start_slowly(AppendJob job, const records::TopicRules& topic_rules, records::ProduceTerms terms) {
-  // Its steps may be too large for the loop; then it is done elsewhere, without the memory that this core lends.
+  // Steps that are too large for the loop run on a worker, which must not use this core's codec contexts.
   const bool elsewhere = records::steps_are_large(job.records.view());
   if (elsewhere) terms.shelf = nullptr;
   tasks_.spawn(append_slowly(std::make_shared<Slow>(std::move(job), topic_rules, terms, name_),

@@ -1,7 +1,7 @@
 // What committed readers may see, and when: nothing undecided, and everything that was decided.
 #include <doctest/doctest.h>
 
-#include "engine/partition/test_rig.h"
+#include "engine/test_node/test_rig.h"
 #include "protocol/records/control_records.h"
 
 namespace highwater::engine {
@@ -21,7 +21,7 @@ io::Task<Offset> append(TestNode& node, Slice records, WriteRight right) {
   parts.push_back({test_partition(), std::move(records), right});
   AppendOptions options;
   options.deadline = node.reactor().now() + Duration::from_seconds(30);
-  auto outcomes = co_await node.door().append(std::move(parts), options);
+  auto outcomes = co_await node.router().append(std::move(parts), options);
   REQUIRE(outcomes.front().error == ErrorCode::none);
   co_return outcomes.front().base_offset;
 }
@@ -51,14 +51,14 @@ io::Task<ReadOutcome> read_committed(TestNode& node, Offset from) {
   ReadOptions options;
   options.isolation = Isolation::read_committed;
   options.deadline = node.reactor().now();
-  auto outcomes = co_await node.door().read(std::move(parts), options);
+  auto outcomes = co_await node.router().read(std::move(parts), options);
   co_return std::move(outcomes.front());
 }
 
 io::Task<Offset> latest_committed(TestNode& node) {
   std::vector<OffsetQuery> queries(1);
   queries[0].partition = test_partition();
-  auto answers = co_await node.door().find_offsets(std::move(queries), Isolation::read_committed);
+  auto answers = co_await node.router().find_offsets(std::move(queries), Isolation::read_committed);
   CHECK(answers.front().error == ErrorCode::none);
   co_return answers.front().offset;
 }
@@ -122,7 +122,7 @@ io::Task<void> delete_into_transaction(TestNode& node) {
   CHECK(latest == 0);
   std::vector<DeleteQuery> queries(1);
   queries[0] = {test_partition(), 3, node.reactor().now() + Duration::from_seconds(1)};
-  const auto deleted = co_await node.door().delete_records(std::move(queries));
+  const auto deleted = co_await node.router().delete_records(std::move(queries));
   CHECK(deleted.front().log_start == 3);
   latest = co_await latest_committed(node);
   CHECK(latest == 3);

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "engine/coordination/txn_writes.h"
-#include "engine/partition/append_calls.h"
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/append_calls.h"
+#include "engine/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/internal_topics.h"
 #include "protocol/api/versions.h"
@@ -304,7 +304,7 @@ void DirectProduce::begin() {
 }
 
 bool DirectProduce::append_here() {
-  engine::Partitions& partitions = *context_.doors.partitions;
+  engine::PartitionRouter& partitions = *context_.doors.partitions;
   if (transaction_) {
     const txn::Producer& producer = transaction_->producer;
     if (context_.doors.txn_writes->is_waiting(producer.id)) return false;
@@ -320,7 +320,7 @@ io::Task<void> DirectProduce::append_elsewhere() {
   std::vector<engine::AppendPart> asked;
   asked.reserve(call_.parts.size());
   for (engine::AppendCall::Part& part : call_.parts) asked.push_back({part.id, std::move(part.records)});
-  engine::Partitions& partitions = *context_.doors.partitions;
+  engine::PartitionRouter& partitions = *context_.doors.partitions;
   context_.peer.affinity.note(partitions.owner_of_all(asked));
   std::vector<engine::AppendOutcome> outcomes;
   if (transaction_) {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
 #include "protocol/api/error_code.h"

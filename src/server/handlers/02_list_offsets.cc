@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/list_offsets_request.h"
@@ -120,7 +120,7 @@ ListOffsetsResponse failed_inside(const ListOffsetsRequest& request) {
   return response;
 }
 
-void fill(Answered& place, const engine::OffsetAnswer& answer, std::int16_t version) {
+void fill(Answered& place, const engine::OffsetResult& answer, std::int16_t version) {
   ErrorCode error = of_existing(answer.error);
   if (error == ErrorCode::offset_not_available && !api::list_offsets_knows_not_available(version)) {
     error = ErrorCode::leader_not_available;

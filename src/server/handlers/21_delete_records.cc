@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/internal_topics.h"
 #include "protocol/messages/delete_records_request.h"
@@ -28,7 +28,7 @@ ErrorCode check(std::string_view name, std::int32_t index, const RequestContext&
 struct Deed {
   std::int32_t index = 0;
   Offset before = 0;
-  engine::DeleteAnswer answer;
+  engine::DeleteResult answer;
 };
 using Deeds = std::map<std::string_view, std::map<std::int32_t, Deed>>;
 

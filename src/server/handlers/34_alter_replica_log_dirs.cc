@@ -1,7 +1,7 @@
 // AlterReplicaLogDirs (KIP-113): logs move to another directory of this node. v2 flexible
 #include <map>
 
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "engine/storage/file_names.h"
 #include "protocol/api/error_code.h"
 #include "protocol/messages/alter_replica_log_dirs_request.h"

@@ -2,7 +2,7 @@
 #include <map>
 #include <utility>
 
-#include "engine/partition/partitions.h"
+#include "engine/replica_manager/partition_router.h"
 #include "machines/controller/refusals.h"
 #include "machines/controller/topic_names.h"
 #include "protocol/api/error_code.h"
@@ -58,7 +58,7 @@ struct Questions {
   }
 };
 
-void fill(Partition& partition, const engine::ProducersAnswer& answer) {
+void fill(Partition& partition, const engine::ProducersResult& answer) {
   partition.error_code = api::wire_code(answer.error);
   for (const engine::ActiveProducer& producer : answer.producers)
     partition.active_producers.push_back({producer.producer_id, producer.epoch, producer.last_sequence,
@@ -67,12 +67,12 @@ void fill(Partition& partition, const engine::ProducersAnswer& answer) {
 }
 
 io::Task<void> fill_all(DescribeProducersResponse& response, const Questions& questions,
-                        const std::vector<engine::ProducersAnswer>& answers, Pace& pace) {
+                        const std::vector<engine::ProducersResult>& answers, Pace& pace) {
   std::vector<bool> told(answers.size());
   std::size_t repeated = 0;
   for (const Questions::AnswerIndex& index : questions.indexes) {
     Partition& partition = response.topics[index.topic].partitions[index.partition];
-    const engine::ProducersAnswer& answer = answers[index.query];
+    const engine::ProducersResult& answer = answers[index.query];
     if (told[index.query]) repeated += answer.producers.size();
     told[index.query] = true;
     if (pace.ends_turn(1 + answer.producers.size())) co_await pace.next_turn();

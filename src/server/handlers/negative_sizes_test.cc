@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/partition/compaction_turns.h"
-#include "engine/partition/directories.h"
-#include "engine/partition/partition_host.h"
-#include "engine/partition/partitions.h"
+#include "engine/log_cleaner/cleaner_slots.h"
+#include "engine/log_dirs/log_dirs.h"
+#include "engine/replica_manager/partition_router.h"
+#include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "io/sim/machine.h"
 #include "io/sim/process.h"
@@ -74,12 +74,12 @@ class Broker final : public io::sim::Program {
  public:
   Broker(io::Reactor& reactor, Asked& asked)
       : cores_({&reactor}), directories_(reactor, logger_, places_), tasks_(reactor.ready()) {
-    engine::HostOptions options;
+    engine::ReplicaManagerOptions options;
     options.node_id = self;
     options.directories = places_;
-    host_ = std::make_unique<engine::PartitionHost>(
-        engine::PartitionHost::Deps{cores_, 0, logger_, directories_, compaction_turns_}, options);
-    door_ = std::make_unique<engine::Partitions>(cores_, 0, std::vector{host_.get()}, image_);
+    host_ = std::make_unique<engine::ReplicaManager>(
+        engine::ReplicaManager::Deps{cores_, 0, logger_, directories_, cleaner_slots_}, options);
+    door_ = std::make_unique<engine::PartitionRouter>(cores_, 0, std::vector{host_.get()}, image_);
     doors_.reactor = &reactor;
     doors_.partitions = door_.get();
     tasks_.spawn(answer(asked));
@@ -126,13 +126,13 @@ class Broker final : public io::sim::Program {
   }
 
   Logger logger_{silent_log_sink(), "test"};
-  std::vector<engine::Directories::Directory> places_{{"/data", Uuid::from_halves(5, 5)}};
+  std::vector<engine::LogDirs::Directory> places_{{"/data", Uuid::from_halves(5, 5)}};
   engine::Cores cores_;
-  engine::Directories directories_;
-  engine::CompactionTurns compaction_turns_;
+  engine::LogDirs directories_;
+  engine::CleanerSlots cleaner_slots_;
   metadata::ImageHandle image_ = std::make_shared<const metadata::MetadataImage>();
-  std::unique_ptr<engine::PartitionHost> host_;
-  std::unique_ptr<engine::Partitions> door_;
+  std::unique_ptr<engine::ReplicaManager> host_;
+  std::unique_ptr<engine::PartitionRouter> door_;
   Doors doors_;
   Peer peer_;
   io::TaskGroup tasks_;

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "engine/partition/partitions.h"
 #include "engine/quorum/controller_door.h"
+#include "engine/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/controller/limits.h"
 #include "protocol/api/error_code.h"

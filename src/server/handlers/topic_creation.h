@@ -29,7 +29,7 @@ class TopicCreation {
     io::Reactor& reactor;
     const configs::BrokerSettings& settings;
     engine::ControllerDoor& controller;
-    engine::Partitions& partitions;
+    engine::PartitionRouter& partitions;
     Logger log;
   };
   explicit TopicCreation(Deps deps);
@@ -50,7 +50,7 @@ class TopicCreation {
   io::Reactor& reactor_;
   const configs::BrokerSettings& settings_;
   engine::ControllerDoor& controller_;
-  engine::Partitions& partitions_;
+  engine::PartitionRouter& partitions_;
   Logger log_;
   std::uint64_t last_waiter_ = 0;
   std::map<std::uint64_t, io::Promise<io::Done>> waiters_;

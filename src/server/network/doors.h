@@ -19,7 +19,7 @@ class GroupDoor;
 class Markers;
 class MetadataLogDoor;
 class MetadataPublisher;
-class Partitions;
+class PartitionRouter;
 class ProducerIds;
 class TxnDoor;
 class TxnWrites;
@@ -39,11 +39,11 @@ struct Doors {
   const configs::BrokerSettings* settings = nullptr;
   std::string cluster_id;
   engine::MetadataPublisher* metadata = nullptr;
-  engine::Partitions* partitions = nullptr;  // null on a node that is no broker
-  engine::GroupDoor* groups = nullptr;       // likewise
-  engine::TxnDoor* transactions = nullptr;   // likewise
-  engine::TxnWrites* txn_writes = nullptr;   // likewise
-  engine::Markers* markers = nullptr;        // likewise
+  engine::PartitionRouter* partitions = nullptr;  // null on a node that is no broker
+  engine::GroupDoor* groups = nullptr;            // likewise
+  engine::TxnDoor* transactions = nullptr;        // likewise
+  engine::TxnWrites* txn_writes = nullptr;        // likewise
+  engine::Markers* markers = nullptr;             // likewise
   engine::ControllerDoor* controller = nullptr;
   engine::MetadataLogDoor* metadata_log = nullptr;  // on the listeners of controllers alone
   engine::ProducerIds* producer_ids = nullptr;

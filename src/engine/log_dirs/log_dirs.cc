@@ -1,0 +1,449 @@
+#include "engine/log_dirs/log_dirs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/storage/checkpoint_text.h"
+#include "engine/storage/file_names.h"
+#include "foundation/base/check.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+
+namespace {
+
+constexpr std::size_t checkpoint_bytes_max = std::size_t{256} << 20;
+constexpr std::size_t small_file_bytes_max = 4096;
+
+Failure broken(const std::string& path, IoError error) {
+  return {fmt::format("{}: {}", path, io::io_error_text(error))};
+}
+
+}  // namespace
+
+LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      all_(std::move(all)),
+      checkpoints_(all_.size()),
+      offline_(all_.size()),
+      tasks_(reactor.ready()) {}
+
+io::Task<Result<void>> LogDirs::read_checkpoints(std::size_t number) {
+  const std::string& root = all_[number].path;
+  Checkpoints& checkpoints = checkpoints_[number];
+  auto read = co_await read_offsets(join_path(root, recovery_point_checkpoint_name), checkpoints.recovery_points);
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, high_watermark_checkpoint_name), checkpoints.high_watermarks);
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, log_start_checkpoint_name), checkpoints.log_starts);
+  if (read.has_value()) read = co_await read_offsets(join_path(root, compacted_checkpoint_name), checkpoints.compacted);
+  co_return read;
+}
+
+io::Task<Result<void>> LogDirs::read_offsets(std::string path, Checkpoint& checkpoint) {
+  auto text = co_await reactor_.files().read_file(path, checkpoint_bytes_max);
+  if (!text.has_value() && text.error() == IoError::not_found) {
+    checkpoint.on_disk = OnDisk::absent;
+    co_return Result<void>{};
+  }
+  if (!text.has_value()) co_return std::unexpected(broken(path, text.error()));
+  auto parsed = parse_offset_checkpoint(as_text(text->view()));
+  // As Kafka: a checkpoint that cannot be read counts as absent, and its logs are recovered from their beginning.
+  if (!parsed.has_value()) {
+    logger_.warn("The checkpoint {} cannot be used: {}", path, parsed.error().text);
+    co_return Result<void>{};
+  }
+  checkpoint.offsets = std::move(*parsed);
+  checkpoint.on_disk = OnDisk::current;
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::vector<FoundLog>>> LogDirs::open() {
+  std::vector<FoundLog> found;
+  std::optional<BrokerEpoch> epoch;
+  bool agreed = true;
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (offline_[i]) {
+      agreed = false;
+      continue;
+    }
+    auto one = co_await open_one(i, found);
+    if (!one.has_value()) co_return std::unexpected(one.error());
+    if (!one->has_value() || (i > 0 && *one != epoch)) agreed = false;
+    epoch = *one;
+  }
+  if (agreed) previous_epoch_ = epoch;
+  co_return found;
+}
+
+// Returns the marker's broker epoch. The marker is removed before serving starts, so that a later crash is detected.
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t number, std::vector<FoundLog>& found) {
+  io::FileSystem& files = reactor_.files();
+  const std::string& root = all_[number].path;
+  const std::string marker = join_path(root, clean_shutdown_name);
+  std::optional<BrokerEpoch> epoch;
+  Shutdown shutdown = Shutdown::unclean;
+  auto text = co_await files.read_file(marker, small_file_bytes_max);
+  if (text.has_value()) {
+    shutdown = Shutdown::clean;
+    epoch = parse_clean_shutdown(as_text(text->view()));
+    auto removed = co_await files.remove(marker);
+    if (!removed.has_value()) co_return std::unexpected(broken(marker, removed.error()));
+  } else if (text.error() != IoError::not_found) {
+    co_return std::unexpected(broken(marker, text.error()));
+  }
+  // Persists the marker's removal, and folders that a killed process created but never synced. A power failure could
+  // otherwise lose them along with acknowledged records.
+  auto named = co_await files.sync_directory(root);
+  if (!named.has_value()) co_return std::unexpected(broken(root, named.error()));
+  auto read = co_await read_checkpoints(number);
+  if (!read.has_value()) co_return std::unexpected(read.error());
+
+  const Checkpoints& checkpoints = checkpoints_[number];
+  auto entries = co_await files.list(root);
+  if (!entries.has_value()) co_return std::unexpected(broken(root, entries.error()));
+  note_missing(number, *entries);
+  for (const io::DirectoryEntry& entry : *entries) {
+    if (!entry.is_directory) continue;
+    const std::string path = join_path(root, entry.name);
+    if (is_deleted_directory(entry.name)) {
+      auto removed = co_await files.remove_tree(path);
+      if (!removed.has_value()) logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+      continue;
+    }
+    const bool is_copy = is_future_directory(entry.name);
+    const auto name = parse_partition_directory(is_copy ? *set_aside_name(entry.name) : entry.name);
+    if (!name.has_value() || name->topic == "__cluster_metadata") continue;
+    FoundLog log;
+    log.path = path;
+    log.topic = name->topic;
+    log.index = name->index;
+    log.directory = number;
+    log.is_copy = is_copy;
+    if (!is_copy) log.shutdown = shutdown;
+    const std::pair key{name->topic, name->index};
+    if (const auto at = checkpoints.recovery_points.offsets.find(key);
+        at != checkpoints.recovery_points.offsets.end() && !is_copy)
+      log.recovery_point = at->second;
+    if (const auto at = checkpoints.high_watermarks.offsets.find(key); at != checkpoints.high_watermarks.offsets.end())
+      log.high_watermark = at->second;
+    if (const auto at = checkpoints.log_starts.offsets.find(key); at != checkpoints.log_starts.offsets.end())
+      log.log_start = at->second;
+    if (const auto at = checkpoints.compacted.offsets.find(key); at != checkpoints.compacted.offsets.end() && !is_copy)
+      log.compacted_to = at->second;
+    auto identified = co_await read_topic_id(log);
+    if (!identified.has_value()) co_return std::unexpected(identified.error());
+    found.push_back(std::move(log));
+  }
+  co_return epoch;
+}
+
+io::Task<Result<void>> LogDirs::read_topic_id(FoundLog& log) {
+  const std::string path = join_path(log.path, partition_metadata_name);
+  auto text = co_await reactor_.files().read_file(path, small_file_bytes_max);
+  if (!text.has_value() && text.error() == IoError::not_found) {
+    auto listed = co_await reactor_.files().list(log.path);
+    if (!listed.has_value()) co_return std::unexpected(broken(log.path, listed.error()));
+    log.is_incomplete = std::ranges::none_of(*listed, [](const io::DirectoryEntry& entry) {
+      const auto name = parse_offset_file_name(entry.name);
+      return name.has_value() && name->suffix == suffix::log;
+    });
+    co_return Result<void>{};
+  }
+  const bool is_too_long = !text.has_value() && text.error() == IoError::other;
+  if (!text.has_value() && !is_too_long) co_return std::unexpected(broken(path, text.error()));
+  const Result<Uuid> id = is_too_long
+                              ? failure(fmt::format("it is longer than {} bytes, or no file", small_file_bytes_max))
+                              : parse_partition_metadata(as_text(text->view()));
+  if (id.has_value()) {
+    log.topic_id = *id;
+  } else {
+    log.damage = fmt::format(
+        "{}: {}; only this file says whose the log is, and nothing was changed. Write two lines there, `version: 0` "
+        "and `topic_id: <id>` with the id that kafka-topics --describe shows, and start again",
+        path, id.error().text);
+  }
+  co_return Result<void>{};
+}
+
+// A renamed folder does not count as missing: a topic deleted just before a crash keeps its checkpoint entry.
+void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries) {
+  for (const Checkpoint* checkpoint : {&checkpoints_[number].recovery_points, &checkpoints_[number].high_watermarks}) {
+    for (const auto& [name, offset] : checkpoint->offsets) {
+      if (offset == 0) continue;
+      Offset& end = missing_[{number, name.first, name.second}];
+      end = std::max(end, offset);
+    }
+  }
+  for (const io::DirectoryEntry& entry : entries) {
+    const auto name = parse_partition_directory(set_aside_name(entry.name).value_or(entry.name));
+    if (name.has_value()) missing_.erase({number, name->topic, name->index});
+  }
+}
+
+void LogDirs::warn_if_missing(const LogName& name) {
+  const auto found = missing_.find(name);
+  if (found == missing_.end()) return;
+  const std::string& root = all_[name.directory].path;
+  logger_.warn("{} is gone, and the checkpoints beside it tell of records up to offset {}: the log is made anew, empty",
+               join_path(root, partition_directory_name(name.topic, name.index)), found->second);
+  missing_.erase(found);
+}
+
+// -- writing ----------------------------------------------------------------------------------------------------------
+
+io::Task<LogDirs::CheckpointLock> LogDirs::lock_checkpoints() {
+  while (is_locked_) {
+    auto [promise, future] = reactor_.make_future<io::Done>();
+    lock_waiters_.push_back(std::move(promise));
+    co_await std::move(future);
+  }
+  is_locked_ = true;
+  co_return CheckpointLock(*this);
+}
+
+// Wakes all waiters, because some may have been cancelled.
+void LogDirs::unlock_checkpoints() {
+  is_locked_ = false;
+  for (io::Promise<io::Done>& waiter : std::exchange(lock_waiters_, {})) waiter.complete({});
+}
+
+io::Task<Result<void>> LogDirs::write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets) {
+  if (checkpoint.on_disk == OnDisk::current && checkpoint.offsets == offsets) co_return Result<void>{};
+  Slice text = Slice::copy_of(as_bytes(offset_checkpoint_text(offsets)));
+  checkpoint.on_disk = OnDisk::unknown;  // stays so if the write fails or is cancelled
+  auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
+  if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
+  checkpoint.offsets = std::move(offsets);
+  checkpoint.on_disk = OnDisk::current;
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogDirs::write_all(std::string_view name, Checkpoint Checkpoints::* which,
+                                          std::vector<OffsetsByName> by_directory) {
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(by_directory[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::forget(LogName name, Reply<Result<void>> reply) {
+  forgotten_.push_back({std::move(name), std::move(reply)});
+  if (!forgetting_) tasks_.spawn(write_forgotten());
+}
+
+// Batches requests, so that the partitions of a topic share one write.
+io::Task<void> LogDirs::write_forgotten() {
+  forgetting_ = true;
+  while (!forgotten_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Forgotten> some = std::exchange(forgotten_, {});
+    for (const Forgotten& one : some) warn_if_missing(one.name);
+    auto done = co_await write_without(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
+    if (done.has_value())
+      done = co_await write_without(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
+    if (done.has_value()) done = co_await write_without(some, log_start_checkpoint_name, &Checkpoints::log_starts);
+    if (done.has_value()) done = co_await write_without(some, compacted_checkpoint_name, &Checkpoints::compacted);
+    for (Forgotten& one : some) one.reply.complete(done);
+  }
+  forgetting_ = false;
+}
+
+io::Task<Result<void>> LogDirs::write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
+                                              Checkpoint Checkpoints::* which) {
+  std::vector<std::optional<OffsetsByName>> left(all_.size());
+  for (const Forgotten& one : forgotten) {
+    const Checkpoint& checkpoint = checkpoints_[one.name.directory].*which;
+    const std::pair key{one.name.topic, one.name.index};
+    // After a failed write the file may still contain the entry.
+    if (checkpoint.on_disk != OnDisk::unknown && !checkpoint.offsets.contains(key)) continue;
+    std::optional<OffsetsByName>& offsets = left[one.name.directory];
+    if (!offsets.has_value()) offsets = checkpoint.offsets;
+    offsets->erase(key);
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!left[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*left[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::lock_name(LogName name, Reply<io::Done> reply) {
+  const auto [at, is_first] = locked_names_.try_emplace(std::move(name));
+  if (is_first) {
+    reply.complete({});
+  } else {
+    at->second.push_back(std::move(reply));
+  }
+}
+
+void LogDirs::unlock_name(const LogName& name) {
+  const auto at = locked_names_.find(name);
+  HW_CHECK(at != locked_names_.end());
+  if (at->second.empty()) {
+    locked_names_.erase(at);
+    return;
+  }
+  Reply<io::Done> next = std::move(at->second.front());
+  at->second.pop_front();
+  next.complete({});
+}
+
+void LogDirs::raise_log_starts(std::vector<LogPosition> logs, Reply<Result<void>> reply) {
+  raised_.push_back({std::move(logs), std::move(reply)});
+  if (!raising_) tasks_.spawn(write_raised());
+}
+
+io::Task<void> LogDirs::write_raised() {
+  raising_ = true;
+  while (!raised_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Raised> some = std::exchange(raised_, {});
+    const auto done = co_await write_log_starts_of(some);
+    for (Raised& one : some) one.reply.complete(done);
+  }
+  raising_ = false;
+}
+
+// A request may be older than the last full checkpoint, so a start offset is never lowered.
+io::Task<Result<void>> LogDirs::write_log_starts_of(const std::vector<Raised>& raised) {
+  std::vector<std::optional<OffsetsByName>> next(all_.size());
+  for (const Raised& one : raised) {
+    for (const LogPosition& log : one.logs) {
+      if (log.log_start <= log.first_segment) continue;
+      std::optional<OffsetsByName>& offsets = next[log.directory];
+      if (!offsets.has_value()) offsets = checkpoints_[log.directory].log_starts.offsets;
+      Offset& start = (*offsets)[{log.topic, log.index}];
+      start = std::max(start, log.log_start);
+    }
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!next[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, log_start_checkpoint_name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].log_starts, std::move(*next[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::lower_ends(LogEnd log, Reply<Result<void>> reply) {
+  lowered_.push_back({std::move(log), std::move(reply)});
+  if (!lowering_) tasks_.spawn(write_lowered());
+}
+
+io::Task<void> LogDirs::write_lowered() {
+  lowering_ = true;
+  while (!lowered_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Lowered> some = std::exchange(lowered_, {});
+    auto done = co_await write_lower(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
+    if (done.has_value())
+      done = co_await write_lower(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
+    if (done.has_value()) done = co_await write_lower(some, log_start_checkpoint_name, &Checkpoints::log_starts);
+    if (done.has_value()) done = co_await write_lower(some, compacted_checkpoint_name, &Checkpoints::compacted);
+    for (Lowered& one : some) one.reply.complete(done);
+  }
+  lowering_ = false;
+}
+
+io::Task<Result<void>> LogDirs::write_lower(const std::vector<Lowered>& lowered, std::string_view name,
+                                            Checkpoint Checkpoints::* which) {
+  std::vector<std::optional<OffsetsByName>> next(all_.size());
+  for (const Lowered& one : lowered) {
+    const LogName& log = one.log.name;
+    if ((checkpoints_[log.directory].*which).on_disk == OnDisk::absent) continue;
+    std::optional<OffsetsByName>& offsets = next[log.directory];
+    if (!offsets.has_value()) offsets = (checkpoints_[log.directory].*which).offsets;
+    const auto known = offsets->find({log.topic, log.index});
+    if (known != offsets->end()) known->second = std::min(known->second, one.log.end);
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!next[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*next[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_recovery_points(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) offsets[log.directory][{log.topic, log.index}] = log.recovery_point;
+  auto written = co_await write_all(recovery_point_checkpoint_name, &Checkpoints::recovery_points, std::move(offsets));
+  co_return written;
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_high_watermarks(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) offsets[log.directory][{log.topic, log.index}] = log.high_watermark;
+  auto written = co_await write_all(high_watermark_checkpoint_name, &Checkpoints::high_watermarks, std::move(offsets));
+  co_return written;
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_log_starts(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) {
+    // The start may have been raised since the positions were collected.
+    const OffsetsByName& known = checkpoints_[log.directory].log_starts.offsets;
+    const auto raised = known.find({log.topic, log.index});
+    const Offset start = raised == known.end() ? log.log_start : std::max(log.log_start, raised->second);
+    if (start > log.first_segment) offsets[log.directory][{log.topic, log.index}] = start;
+  }
+  auto written = co_await write_all(log_start_checkpoint_name, &Checkpoints::log_starts, std::move(offsets));
+  co_return written;
+}
+
+// Does not create an empty file.
+io::Task<Result<void>> LogDirs::checkpoint_compacted(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs)
+    if (log.compacted_to.has_value()) offsets[log.directory][{log.topic, log.index}] = *log.compacted_to;
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    Checkpoint& checkpoint = checkpoints_[i].compacted;
+    if (offline_[i] || (offsets[i].empty() && checkpoint.on_disk == OnDisk::absent)) continue;
+    std::string path = join_path(all_[i].path, compacted_checkpoint_name);
+    auto written = co_await write_offsets(std::move(path), checkpoint, std::move(offsets[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::note_compacted(LogEnd log, Reply<Result<void>> reply) {
+  tasks_.spawn(write_compacted(std::move(log), std::move(reply)));
+}
+
+io::Task<void> LogDirs::write_compacted(LogEnd log, Reply<Result<void>> reply) {
+  const CheckpointLock held = co_await lock_checkpoints();
+  const std::size_t number = log.name.directory;
+  Result<void> done;
+  if (!offline_[number]) {
+    Checkpoint& checkpoint = checkpoints_[number].compacted;
+    OffsetsByName offsets = checkpoint.offsets;
+    offsets[{log.name.topic, log.name.index}] = log.end;
+    std::string path = join_path(all_[number].path, compacted_checkpoint_name);
+    done = co_await write_offsets(std::move(path), checkpoint, std::move(offsets));
+  }
+  reply.complete(done);
+}
+
+io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed) {
+  for (const std::size_t i : closed) {
+    if (offline_[i]) continue;
+    const std::string path = join_path(all_[i].path, clean_shutdown_name);
+    Slice text = Slice::copy_of(as_bytes(clean_shutdown_text(epoch)));
+    auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
+    if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,39 @@
+// Constructs the Partition of a replica and opens, recovers or creates its log. Kafka: LogManager.getOrCreateLog,
+// LogManager.loadLog.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/log_dirs/log_dir_health.h"
+#include "engine/log_dirs/log_folders.h"
+#include "engine/log_dirs/move_recovery.h"
+#include "engine/partition/hosted_partitions.h"
+
+namespace highwater::engine {
+
+class LogOpener {
+ public:
+  struct Options {
+    NodeId node_id = no_node;
+    std::uint64_t max_decompressed_batch_bytes = 0;
+  };
+  LogOpener(Partition::Deps partition_deps, LogDirHealth& health, LogFolders& folders, MoveRecovery& move_recovery,
+            Options options);
+
+  // Gives a newly assigned replica the folders that were found for it at startup.
+  void claim_found(HostedPartition& hosted);
+  // Opens `hosted.found`, or creates a log if nothing was found. Returns the replica's next state.
+  io::Task<HostedPartition::State> open(HostedPartition& hosted);
+
+ private:
+  io::Task<HostedPartition::State> create_or_open(HostedPartition& hosted);
+
+  Partition::Deps partition_deps_;
+  Logger logger_;
+  LogDirHealth& health_;
+  LogFolders& folders_;
+  MoveRecovery& move_recovery_;
+  Options options_;
+};
+
+}  // namespace highwater::engine

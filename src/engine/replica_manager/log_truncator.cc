@@ -1,0 +1,99 @@
+#include "engine/replica_manager/log_truncator.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::engine {
+
+namespace {
+
+// Only whole batches stay. A leader whose log begins in the middle of a batch may name an end within one.
+io::Task<Offset> end_of_whole_batches(LogStore& store, Offset end) {
+  if (end <= store.start() || end >= store.end()) co_return end;
+  ReadLimits limits;
+  limits.from = end;
+  limits.upper = store.end();
+  limits.max_bytes = 1;
+  limits.first = ReadLimits::FirstBatch::whole;
+  const auto read = co_await store.read(limits);
+  if (!read.has_value() || read->slices.empty()) co_return end;
+  records::BatchScanner scanner(read->slices.front().view());
+  const auto batch = scanner.next();
+  if (!batch.has_value() || !batch->has_header()) co_return end;
+  co_return std::clamp(batch->view().base_offset(), store.start(), end);
+}
+
+}  // namespace
+
+LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs)
+    : logger_(std::move(logger)), partitions_(partitions), log_dirs_(log_dirs), tasks_(reactor.ready()) {}
+
+void LogTruncator::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
+  const auto serving = partitions_.serving(partition);
+  const ErrorCode error = serving.has_value() ? (*serving)->partition->begin_truncation(end) : serving.error();
+  if (error != ErrorCode::none) {
+    reply.complete(error);
+    return;
+  }
+  tasks_.spawn(run(partition, {end, std::nullopt}, std::move(reply)));
+}
+
+void LogTruncator::restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply) {
+  const auto serving = partitions_.serving(partition);
+  ErrorCode error = serving.has_value() ? ErrorCode::none : serving.error();
+  Offset end = 0;
+  if (error == ErrorCode::none) {
+    end = std::min((*serving)->partition->store().start(), start);
+    error = start < 0 ? ErrorCode::offset_out_of_range
+                      : (*serving)->partition->begin_truncation(end, Partition::LeaderHas::nothing_left);
+  }
+  if (error != ErrorCode::none) {
+    reply.complete(error);
+    return;
+  }
+  tasks_.spawn(run(partition, {end, start}, std::move(reply)));
+}
+
+io::Task<bool> LogTruncator::cut(Partition& partition, Cut wanted) {
+  if (!wanted.new_start.has_value()) {
+    auto shortened = co_await partition.store().truncate_to(wanted.end);
+    co_return shortened.has_value();
+  }
+  auto restarted = co_await partition.store().restart_at(*wanted.new_start);
+  if (restarted.has_value()) partition.begin_at(*wanted.new_start);
+  co_return restarted.has_value();
+}
+
+io::Task<void> LogTruncator::run(TopicPartition id, Cut wanted, Reply<ErrorCode> reply) {
+  HostedPartition& hosted = partitions_.at(id);
+  hosted.users.begin();
+  Partition& partition = *hosted.partition;
+  if (!wanted.new_start.has_value()) {
+    const Offset whole = co_await end_of_whole_batches(partition.store(), wanted.end);
+    if (whole < wanted.end) {
+      partition.end_truncation();
+      static_cast<void>(partition.begin_truncation(whole));
+      wanted.end = whole;
+    }
+  }
+  const Partition::Identity& identity = partition.identity();
+  const LogDirs::LogEnd cut_log{{identity.directory, identity.topic, id.index}, wanted.end};
+  auto lowered = co_await log_dirs_.lower_ends(cut_log);
+  ErrorCode error = ErrorCode::kafka_storage_error;
+  if (lowered.has_value()) {
+    if (partition.compacted_to.has_value()) partition.compacted_to = std::min(*partition.compacted_to, wanted.end);
+    const bool done = co_await cut(partition, wanted);
+    if (done) error = ErrorCode::none;
+  } else {
+    logger_.error("A log is not truncated, for its checkpoints cannot be written: {}", lowered.error().text);
+  }
+  partition.end_truncation();
+  // A replica that is moving or being removed gets its assignment when that has finished.
+  if (hosted.state == HostedPartition::State::open && !partitions_.is_stopping()) partition.assign(hosted.assignment);
+  hosted.users.end();
+  reply.complete(error);
+}
+
+}  // namespace highwater::engine

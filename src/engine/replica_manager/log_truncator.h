@@ -1,0 +1,37 @@
+// Truncates follower logs that diverge from their leaders. The checkpoints are durably lowered first: a log that ends
+// below its recovery point counts as corrupt at startup, and the replacement records are not committed yet. Kafka:
+// LogManager.truncateTo, which writes the checkpoint afterwards.
+#pragma once
+
+#include <optional>
+
+#include "engine/log_dirs/log_dirs_proxy.h"
+#include "engine/partition/hosted_partitions.h"
+#include "foundation/base/log.h"
+
+namespace highwater::engine {
+
+class LogTruncator {
+ public:
+  LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs);
+
+  // On success the log ends at or before `end`. An assignment that arrives meanwhile is applied afterwards.
+  void truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply);
+  // Empties the log and restarts it at `start`.
+  void restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply);
+
+ private:
+  struct Cut {
+    Offset end = 0;
+    std::optional<Offset> new_start;  // if set, the whole log is discarded
+  };
+  io::Task<void> run(TopicPartition id, Cut wanted, Reply<ErrorCode> reply);
+  static io::Task<bool> cut(Partition& partition, Cut wanted);
+
+  Logger logger_;
+  HostedPartitions& partitions_;
+  LogDirsProxy& log_dirs_;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

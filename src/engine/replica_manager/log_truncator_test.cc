@@ -1,0 +1,182 @@
+// Cuts of logs that follow, below what was committed and what the checkpoints say.
+#include "engine/test_node/test_rig.h"
+
+namespace highwater::engine {
+namespace {
+
+void assign(TestNode& node, NodeId leader, Epoch epoch) {
+  Assignment assignment = test_assignment(test_partition());
+  assignment.leader = leader;
+  assignment.leader_epoch = epoch;
+  assignment.replicas = {test_node_id, 2};
+  assignment.in_sync = {leader};
+  node.host().assign(std::move(assignment), {});
+}
+
+io::Future<ErrorCode> truncate(TestNode& node, Offset end) {
+  return node.cores().call<ErrorCode>(
+      0, 0, [&node, end](Reply<ErrorCode> reply) { node.host().truncate(test_partition(), end, std::move(reply)); });
+}
+
+io::Task<void> write_checkpoints(TestNode& node) {
+  auto turn = co_await node.directories().lock_checkpoints();
+  const std::vector<LogPosition> positions = node.host().positions();
+  auto written = co_await node.directories().checkpoint_high_watermarks(positions);
+  CHECK(written.has_value());
+  written = co_await node.directories().checkpoint_recovery_points(positions);
+  CHECK(written.has_value());
+}
+
+io::Task<void> follow_with_ten_records(TestNode& node) {
+  co_await node.start(1, 0);
+  for (int i = 0; i < 10; ++i) {
+    auto outcome = co_await node.append(one_record("old"));
+    CHECK(outcome.error == ErrorCode::none);
+  }
+  co_await write_checkpoints(node);
+  CHECK(disk_of(node).content("/data/recovery-point-offset-checkpoint")->find("topic 0 10\n") != std::string::npos);
+  assign(node, 2, 1);
+}
+
+io::Task<void> cut_committed_records(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  auto error = co_await truncate(node, -1);
+  CHECK(error == ErrorCode::offset_out_of_range);
+  auto cut = truncate(node, 4);
+  assign(node, test_node_id, 2);
+  error = co_await std::move(cut);
+  CHECK(error == ErrorCode::none);
+  const Partition& partition = *node.host().find(test_partition());
+  CHECK(partition.store().end() == 4);
+  CHECK(partition.high_watermark() == 4);
+  CHECK(partition.leads());
+  error = co_await truncate(node, 2);
+  CHECK(error == ErrorCode::not_leader_or_follower);
+  auto outcome = co_await node.append(one_record("new"));
+  CHECK(outcome.base_offset == 4);
+}
+
+io::Task<void> read_what_is_left(TestNode& node) {
+  co_await node.start(1, 5);
+  auto read = co_await node.read(0);
+  CHECK(read.error == ErrorCode::none);
+  CHECK(values_in(read) == std::vector<std::string>{"old", "old", "old", "old", "new"});
+}
+
+TEST_CASE("a follower gives up what was committed, and its log is opened again after a crash") {
+  Rig rig;
+  rig.run(cut_committed_records);
+  rig.run(read_what_is_left);
+}
+
+io::Task<void> write_checkpoints_for_ever(TestNode& node) {
+  for (;;) {
+    co_await write_checkpoints(node);
+    co_await pause(node, Duration::from_us(50));
+  }
+}
+
+io::Task<void> cut_beside_checkpoints(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  node.tasks.spawn(write_checkpoints_for_ever(node));
+  node.moving = true;  // tells the test
+  auto error = co_await truncate(node, 4);
+  CHECK(error == ErrorCode::none);
+}
+
+io::Task<void> read_after_power_cut(TestNode& node) {
+  co_await node.start(1, 5);
+  auto read = co_await node.read(0);
+  CHECK(read.error == ErrorCode::none);
+  CHECK(values_in(read).size() >= 4);
+}
+
+TEST_CASE("a power cut at any moment of a truncation leaves a log that can be opened") {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    Rig rig(seed);
+    const TestNode& node = rig.start(cut_beside_checkpoints);
+    while (!node.moving) rig.world.run_for(Duration::from_us(100));
+    rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed) * 50));
+    rig.machine.power_cut();
+    rig.machine.boot();
+    rig.run(read_after_power_cut);
+  }
+}
+
+io::Future<ErrorCode> restart(TestNode& node, Offset start) {
+  return node.cores().call<ErrorCode>(
+      0, 0, [&node, start](Reply<ErrorCode> reply) { node.host().restart(test_partition(), start, std::move(reply)); });
+}
+
+// Consumers ask whom they know, also a follower; and checkpoints are written at any time.
+io::Task<void> read_for_a_while(TestNode& node) {
+  for (int i = 0; i < 500; ++i) {
+    const ReadOutcome read = co_await node.read(10);
+    CHECK(read.error == ErrorCode::not_leader_or_follower);
+    CHECK(node.host().positions().size() == 1);
+    co_await pause(node, Duration::from_us(20));
+  }
+}
+
+// The leader's log begins within a batch: its follower, which has nothing yet, begins where the batch does.
+io::Task<void> begin_anew_further_back(TestNode& node) {
+  co_await node.start(1, 0);
+  assign(node, 2, 1);
+  auto error = co_await restart(node, 10);
+  CHECK(error == ErrorCode::none);
+  co_await write_checkpoints(node);
+  node.tasks.spawn(read_for_a_while(node));
+  error = co_await restart(node, 7);
+  CHECK(error == ErrorCode::none);
+  CHECK(node.host().find(test_partition())->store().end() == 7);
+}
+
+io::Task<void> append_at_seven(TestNode& node) {
+  co_await node.start(1, 5);
+  auto outcome = co_await node.append(one_record("new"));
+  CHECK(outcome.error == ErrorCode::none);
+  CHECK(outcome.base_offset == 7);
+}
+
+Slice batch_at(Offset offset, Epoch epoch, const std::vector<std::string>& values) {
+  const Slice batch = test_batch(values);
+  std::vector<std::uint8_t> bytes(batch.view().begin(), batch.view().end());
+  for (std::size_t i = 0; i < 8; ++i) bytes[i] = static_cast<std::uint8_t>(offset >> (56 - 8 * i));
+  for (std::size_t i = 0; i < 4; ++i) bytes[12 + i] = static_cast<std::uint8_t>(epoch >> (24 - 8 * i));
+  return Slice::copy_of(bytes);
+}
+
+// This node led and had a record that the next leader lacks. That leader wrote others in its place, and deleted them.
+io::Task<void> keep_what_the_leader_deleted(TestNode& node) {
+  co_await node.start(1, 0);
+  for (int i = 0; i < 2; ++i) co_await node.append(one_record("old"));
+  assign(node, 2, 1);
+  Partition& partition = *node.host().find(test_partition());
+  const Slice records = batch_at(1, 1, {"new", "new", "new"});
+  LeaderResponse answer{.leader = 2, .leader_epoch = 1, .fetched_from = 2, .high_watermark = 4, .log_start = 1};
+  CHECK(partition.copy(records.view(), answer).kind == CopyOutcome::Kind::corrupt);
+  answer.log_start = 2;
+  const CopyOutcome outcome = partition.copy(records.view(), answer);
+  CHECK(outcome.kind == CopyOutcome::Kind::begins_before);
+  CHECK(outcome.first == 1);
+  const auto error = co_await restart(node, outcome.first);
+  CHECK(error == ErrorCode::none);
+  answer.fetched_from = 1;
+  CHECK(partition.copy(records.view(), answer).kind == CopyOutcome::Kind::copied);
+  CHECK(partition.store().end() == 4);
+}
+
+TEST_CASE("a follower whose records the leader has deleted begins where the leader's first batch does") {
+  Rig rig;
+  rig.run(keep_what_the_leader_deleted);
+}
+
+TEST_CASE("a follower's log that begins anew further back is opened again after a crash") {
+  Rig rig;
+  rig.run(begin_anew_further_back);
+  rig.run(append_at_seven);
+}
+
+}  // namespace
+}  // namespace highwater::engine

@@ -1,0 +1,308 @@
+#include "engine/replica_manager/read_processor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/planted.h"
+
+namespace highwater::engine {
+
+namespace {
+
+std::size_t readable_in(const std::vector<ReadOutcome>& outcomes) {
+  std::size_t sum = 0;
+  for (const ReadOutcome& outcome : outcomes) sum += outcome.readable;
+  return sum;
+}
+
+// A limit or the end of a segment stopped the read: there is at least what the limit allows.
+std::size_t readable_of(const LogRead& found, const ReadLimits& limits) {
+  return found.next_offset < limits.upper ? std::max(found.bytes, limits.max_bytes) : found.bytes;
+}
+
+// Kafka's limits: the first partition that has data gives its first batch whole, later ones fit what is left (KIP-74).
+class Budget {
+ public:
+  explicit Budget(const ReadOptions& options) : left_(options.max_bytes), may_stay_in_file_(options.may_stay_in_file) {}
+
+  ReadLimits limits(const ReadPart& part, Offset upper) const {
+    ReadLimits limits;
+    limits.from = part.offset;
+    limits.upper = upper;
+    limits.max_bytes = std::min(part.max_bytes, left_);
+    limits.may_stay_in_file = may_stay_in_file_;
+    limits.first = used_ ? ReadLimits::FirstBatch::within_limit : ReadLimits::FirstBatch::whole;
+    return limits;
+  }
+  void took(std::size_t bytes) {
+    used_ = used_ || bytes != 0;
+    left_ -= std::min(left_, bytes);
+  }
+
+ private:
+  std::size_t left_;
+  bool may_stay_in_file_;
+  bool used_ = false;
+};
+
+}  // namespace
+
+ReadProcessor::ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines,
+                             FollowerMonitor& followers)
+    : reactor_(reactor),
+      partitions_(partitions),
+      deadlines_(deadlines),
+      followers_(followers),
+      tasks_(reactor.ready()) {}
+
+void ReadProcessor::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
+                         Reply<std::vector<ReadOutcome>> reply) {
+  ++reads_;
+  const std::uint64_t id = ++last_;
+  auto call = std::make_unique<Call>(*this, id, std::move(parts), options, std::move(reply));
+  call->watch = watch;
+  if (options.replica >= 0) followers_.on_fetch(options.replica);
+  if (options.replica >= 0 && options.has_arrived_now) note_fetches(*call);
+  calls_.emplace(id, std::move(call));
+  serve(id, When::enough);
+}
+
+void ReadProcessor::note_fetches(const Call& call) {
+  for (const ReadPart& part : call.parts) {
+    const auto serving = partitions_.serving(part.partition);
+    if (serving.has_value()) (*serving)->partition->note_fetch(part, call.options);
+  }
+}
+
+// A throttled follower gets no records for the partition and fetches again.
+bool ReadProcessor::is_throttled(const Partition& partition, const ReadOptions& options) {
+  return options.replica >= 0 && leader_throttle_.covers(partition.identity().id) &&
+         !partition.leader()->in_sync().has(options.replica) && leader_throttle_.is_exceeded(reactor_.now());
+}
+
+void ReadProcessor::note_response(const Call& call, const std::vector<ReadOutcome>& outcomes) {
+  followers_.on_answer(call.options.replica);
+  if (call.watch != 0) return;  // the router re-reads before it responds
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const auto serving = partitions_.serving(call.parts[i].partition);
+    if (serving.has_value() && outcomes[i].error == ErrorCode::none)
+      (*serving)->partition->note_sent(call.options.replica, outcomes[i]);
+    if (leader_throttle_.covers(call.parts[i].partition)) leader_throttle_.record(outcomes[i].size(), reactor_.now());
+  }
+}
+
+void ReadProcessor::cancel(std::uint64_t watch) {
+  const auto found = std::ranges::find_if(calls_, [watch](const auto& entry) { return entry.second->watch == watch; });
+  if (found == calls_.end()) return;
+  found->second->cancelled = true;
+  if (found->second->reading) return;
+  unpark(found->first, *found->second);
+  complete_or_park(found->first, std::vector<ReadOutcome>(found->second->parts.size()), When::at_once);
+}
+
+void ReadProcessor::release(Partition& partition) {
+  for (const std::uint64_t call : std::vector<std::uint64_t>(partition.parked))
+    if (const auto read = calls_.find(call); read != calls_.end() && !read->second->reading) serve(call, When::at_once);
+  partition.parked.clear();
+}
+
+void ReadProcessor::end_all() {
+  std::vector<std::uint64_t> waiting;
+  for (const auto& [id, call] : calls_)
+    if (!call->reading) waiting.push_back(id);
+  for (const std::uint64_t id : waiting) {
+    std::vector<ReadOutcome> outcomes(calls_.at(id)->parts.size());
+    for (ReadOutcome& outcome : outcomes) outcome.error = ErrorCode::not_leader_or_follower;
+    unpark(id, *calls_.at(id));
+    complete_or_park(id, std::move(outcomes), When::at_once);
+  }
+}
+
+void ReadProcessor::serve(std::uint64_t id, When when) {
+  Call& call = *calls_.at(id);
+  // A call must not stay parked while it reads files: its partitions may be removed meanwhile.
+  unpark(id, call);
+  note_seen(call);
+  std::vector<ReadOutcome> outcomes;
+  if (read_from_memory(call, outcomes)) {
+    complete_or_park(id, std::move(outcomes), when);
+    return;
+  }
+  call.reading = true;
+  tasks_.spawn(read_from_files(id, when));
+}
+
+bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>& outcomes) {
+  Budget budget(call.options);
+  outcomes.resize(call.parts.size());
+  for (std::size_t i = 0; i < call.parts.size(); ++i) {
+    const ReadPart& part = call.parts[i];
+    const auto serving = partitions_.serving(part.partition);
+    if (!serving.has_value()) {
+      outcomes[i].error = serving.error();
+      continue;
+    }
+    Partition& partition = *(*serving)->partition;
+    const Partition::ReadBounds bounds = partition.prepare_read(part, call.options, outcomes[i]);
+    if (!bounds.readable || is_throttled(partition, call.options)) continue;
+    const ReadLimits limits = budget.limits(part, bounds.upper);
+    auto found = partition.store().try_read(limits);
+    if (!found.has_value()) return false;
+    budget.took(found->bytes);
+    outcomes[i].readable = readable_of(*found, limits);
+    outcomes[i].records = std::move(found->slices);
+    if (call.options.isolation == Isolation::read_committed)
+      partition.add_aborted(part.offset, found->next_offset, outcomes[i]);
+  }
+  return true;
+}
+
+io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPart> parts, ReadOptions options) {
+  Budget budget(options);
+  std::vector<ReadOutcome> outcomes(parts.size());
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    const ReadPart& part = parts[i];
+    ReadOutcome& outcome = outcomes[i];
+    const auto serving = partitions_.serving(part.partition);
+    if (!serving.has_value()) {
+      outcome.error = serving.error();
+      continue;
+    }
+    HostedPartition& hosted = **serving;
+    Partition& partition = *hosted.partition;
+    const Partition::ReadBounds bounds = partition.prepare_read(part, options, outcome);
+    if (!bounds.readable || is_throttled(partition, options)) continue;
+    hosted.users.begin();
+    const ReadLimits limits = budget.limits(part, bounds.upper);
+    auto found = co_await partition.store().read(limits);
+    hosted.users.end();
+    if (!found.has_value()) {
+      outcome = {};
+      outcome.error =
+          found.error() == StoreError::out_of_range ? ErrorCode::offset_out_of_range : ErrorCode::kafka_storage_error;
+      continue;
+    }
+    budget.took(found->bytes);
+    outcome.readable = readable_of(*found, limits);
+    outcome.records = std::move(found->slices);
+    outcome.file = std::move(found->file);
+    if (options.isolation == Isolation::read_committed) partition.add_aborted(part.offset, found->next_offset, outcome);
+  }
+  co_return outcomes;
+}
+
+io::Task<void> ReadProcessor::read_from_files(std::uint64_t id, When when) {
+  Call& call = *calls_.at(id);
+  auto outcomes = co_await read_parts(call.parts, call.options);
+  call.reading = false;
+  complete_or_park(id, std::move(outcomes), when);
+}
+
+void ReadProcessor::complete_or_park(std::uint64_t id, std::vector<ReadOutcome> outcomes, When when) {
+  Call& call = *calls_.at(id);
+  const std::size_t bytes = readable_in(outcomes);
+  const bool enough = call.parts.empty() || bytes >= call.options.min_bytes;
+  const bool waits = when == When::enough && !partitions_.is_stopping() && !call.cancelled && !enough &&
+                     call.options.deadline > reactor_.now() && std::ranges::none_of(outcomes, &ReadOutcome::must_tell);
+  if (waits) {
+    park(id, call, bytes);
+    return;
+  }
+  if (call.options.replica >= 0) note_response(call, outcomes);
+  Reply<std::vector<ReadOutcome>> reply = std::move(call.reply);
+  calls_.erase(id);
+  reply.complete(std::move(outcomes));
+}
+
+// Taken before reading, so that records appended during a file read count as a change.
+void ReadProcessor::note_seen(Call& call) {
+  call.seen.clear();
+  for (const ReadPart& part : call.parts) {
+    const auto serving = partitions_.serving(part.partition);
+    if (!serving.has_value() || !(*serving)->partition->online()) continue;
+    Partition& partition = *(*serving)->partition;
+    call.seen.push_back({part.partition, &partition, partition.leader_epoch(), partition.last_stable_offset(),
+                         partition.store().segment_base_of(partition.store().end()),
+                         partition.visible_bytes(call.options.replica),
+                         partition.last_stable_offset() < partition.high_watermark()});
+  }
+}
+
+void ReadProcessor::park(std::uint64_t id, Call& call, std::size_t bytes) {
+  ++reads_parked_;
+  call.bytes_found = bytes;
+  // A partition that opened after note_seen() would never wake the call.
+  const bool some_came = call.seen.size() < call.parts.size();
+  if (some_came || any_gone(call) || is_worth_reading(call)) {
+    serve(id, When::enough);
+    return;
+  }
+  call.parked = true;
+  for (const Call::Seen& at : call.seen) at.partition->parked.push_back(id);
+  deadlines_.set(call.options.deadline, call);
+}
+
+bool ReadProcessor::any_gone(const Call& call) const {
+  return std::ranges::any_of(call.seen, [this](const Call::Seen& at) {
+    const auto serving = partitions_.serving(at.id);
+    return !serving.has_value() || (*serving)->partition.get() != at.partition;
+  });
+}
+
+void ReadProcessor::unpark(std::uint64_t id, Call& call) {
+  if (!std::exchange(call.parked, false)) return;
+  call.withdraw();
+  for (const Call::Seen& at : call.seen) std::erase(at.partition->parked, id);
+}
+
+// DelayedFetch.tryComplete: enough bytes came, the leader changed, a segment was rolled, or the log went away.
+bool ReadProcessor::is_worth_reading(const Call& call) {
+  std::uint64_t bytes = call.bytes_found;
+  for (std::size_t i = 0; i < call.seen.size(); ++i) {
+    const Call::Seen& at = call.seen[i];
+    const Partition& partition = *at.partition;
+    if (partition.check_reader(no_epoch, call.options) != ErrorCode::none ||
+        partition.leader_epoch() != at.leader_epoch)
+      return true;
+    if (partition.store().segment_base_of(partition.store().end()) != at.segment) return true;
+    if (call.options.replica >= 0 && partition.owes_news(call.options.replica)) return true;
+    const std::uint64_t more = partition.visible_bytes(call.options.replica) - at.visible;
+    const bool stands_still =
+        call.options.isolation == Isolation::read_committed && partition.last_stable_offset() == at.stable;
+    // How many bytes became stable by the end of a transaction is not counted: it is read again.
+    const bool was_decided = call.options.isolation == Isolation::read_committed && !stands_still && at.holds_undecided;
+    if (was_decided) return true;
+    if (!stands_still) bytes += more;
+  }
+  return bytes != call.bytes_found && bytes >= call.options.min_bytes;
+}
+
+void ReadProcessor::on_change(Partition& partition) {
+  if (partition.change_pending || partition.parked.empty()) return;
+  if (HW_PLANTED("forgotten_wake_up")) return;
+  partition.change_pending = true;
+  changed_.push_back(partition.identity().id);
+  reactor_.request_turn_end(*this);
+}
+
+void ReadProcessor::at_turn_end() {
+  for (const TopicPartition& id : std::exchange(changed_, {})) {
+    HostedPartition* hosted = partitions_.find(id);
+    if (hosted == nullptr || hosted->partition == nullptr) continue;
+    Partition& partition = *hosted->partition;
+    partition.change_pending = false;
+    const std::vector<std::uint64_t> waiting = partition.parked;
+    for (const std::uint64_t call : waiting) {
+      const auto found = calls_.find(call);
+      if (found == calls_.end() || found->second->reading) continue;
+      if (!is_worth_reading(*found->second)) continue;
+      serve(call, When::enough);
+    }
+  }
+}
+
+void ReadProcessor::Call::on_deadline() {
+  if (!reading) reads.serve(id, When::at_once);
+}
+
+}  // namespace highwater::engine
