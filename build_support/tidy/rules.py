@@ -122,7 +122,7 @@ def coroutine_shape(source):
     # tests/toolchain asks the compiler for the shapes that we do not use.
     if not is_cpp(source) or source.path.startswith("tests/toolchain/"):
         return
-    driver = ("src/io/", "src/link/", "src/engine/", "src/server/", "src/node/", "src/client/", "src/tools/", "sim/", "bench/", "tests/")
+    driver = ("src/io/", "src/link/", "src/auth/", "src/engine/", "src/server/", "src/node/", "src/client/", "src/tools/", "sim/", "bench/", "tests/")
     for match in re.finditer(r"\bco_(?:await|return|yield)\b[^;]*;", source.code):
         line = source.code.count("\n", 0, match.start()) + 1
         statement = match.group(0)

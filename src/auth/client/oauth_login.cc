@@ -1,0 +1,82 @@
+// The client side of OAUTHBEARER.
+#include "auth/client/logins.h"
+#include "auth/client/token_source.h"
+#include "machines/sasl/oauthbearer.h"
+#include "machines/sasl/text.h"
+
+namespace highwater::auth {
+namespace {
+
+class OAuthLogin final : public link::SaslLogin {
+ public:
+  // Without a source, tokens are unsigned and built from the options of `entry`.
+  OAuthLogin(std::unique_ptr<TokenSource> source, sasl::LoginModule entry, Properties extensions)
+      : source_(std::move(source)), entry_(std::move(entry)), extensions_(std::move(extensions)) {}
+
+  std::string_view mechanism() const override { return sasl::mechanism_name(sasl::Mechanism::oauthbearer); }
+  std::unique_ptr<link::SaslExchange> begin(io::Reactor& reactor, const std::string& host) override;
+
+  io::Task<link::SaslExchange::Step> first_message(io::Reactor& reactor) {
+    Result<std::string> token;
+    if (source_ == nullptr) {
+      token = sasl::create_unsigned_token(entry_, reactor.wall_now());
+    } else {
+      token = co_await source_->token(reactor);
+    }
+    if (!token) co_return std::unexpected(token.error());
+    co_return sasl::bearer_message(*token, extensions_);
+  }
+
+ private:
+  std::unique_ptr<TokenSource> source_;
+  sasl::LoginModule entry_;
+  Properties extensions_;
+};
+
+class OAuthClientExchange final : public link::SaslExchange {
+ public:
+  OAuthClientExchange(io::Reactor& reactor, OAuthLogin& login) : reactor_(reactor), login_(login) {}
+
+  io::Task<Step> respond(std::string challenge) override {
+    const int round = rounds_++;
+    if (round == 0) co_return co_await login_.first_message(reactor_);
+    if (round > 1) co_return failure("the server refused the token");
+    if (challenge.empty()) co_return std::nullopt;
+    co_return std::string(sasl::bearer_error_acknowledgement);
+  }
+
+ private:
+  io::Reactor& reactor_;
+  OAuthLogin& login_;
+  int rounds_ = 0;
+};
+
+std::unique_ptr<link::SaslExchange> OAuthLogin::begin(io::Reactor& reactor, const std::string& /*host*/) {
+  return std::make_unique<OAuthClientExchange>(reactor, *this);
+}
+
+}  // namespace
+
+LoginResult oauth_login(const SaslSettings& settings) {
+  const sasl::LoginModule& entry = settings.login_module();
+  Properties extensions;
+  for (const auto& [option, value] : entry.options) {
+    std::string_view name = option;
+    if (!sasl::consume(name, "extension_") && !sasl::consume(name, "unsecuredLoginExtension_")) continue;
+    if (!sasl::is_bearer_extension(name, value))
+      return settings.jaas_failure(option + " needs a name of letters other than auth, and a value in ASCII");
+    extensions.emplace(name, value);
+  }
+  const std::string handler = settings.simple_class_name("sasl.login.callback.handler.class");
+  const bool has_endpoint = !settings.text("sasl.oauthbearer.token.endpoint.url").empty();
+  if (handler.empty() ? !has_endpoint : handler == "OAuthBearerUnsecuredLoginCallbackHandler") {
+    if (const auto trial = sasl::create_unsigned_token(entry, {}); !trial)
+      return settings.jaas_failure(trial.error().text);
+    return std::make_shared<OAuthLogin>(nullptr, entry, std::move(extensions));
+  }
+  auto source = TokenSource::create(settings);
+  if (!source) return std::unexpected(source.error());
+  return std::make_shared<OAuthLogin>(std::move(*source), entry, std::move(extensions));
+}
+
+}  // namespace highwater::auth

@@ -1,0 +1,50 @@
+// Access tokens from sasl.oauthbearer.token.endpoint.url: by the client credentials grant, or from a file, which is
+// read for every login. A token is reused until its refresh time, and while the provider fails, until it expires. Used
+// from any core.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "auth/settings/provider_endpoint.h"
+#include "io/linux/identity/blocking_worker.h"
+#include "machines/sasl/jwt.h"
+
+namespace highwater::auth {
+
+class TokenSource {
+ public:
+  static Result<std::unique_ptr<TokenSource>> create(const SaslSettings& settings);
+  TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint);
+
+  // Retries an unavailable provider for sasl.login.retry.backoff.max.ms.
+  io::Task<Result<std::string>> token(io::Reactor& reactor);
+
+ private:
+  struct Error {
+    std::string text;
+    bool retriable = false;
+  };
+
+  std::optional<std::string> cached(WallTime now);
+  // On the worker.
+  Result<std::string, Error> refresh(WallTime now);
+  Result<sasl::AccessToken, Error> request(WallTime now) const;
+  std::int64_t refresh_after_ms(std::int64_t lifetime_ms) const;
+
+  ProviderEndpoint endpoint_;
+  Duration backoff_;
+  Duration backoff_max_;
+  double window_factor_;
+  double window_jitter_;
+  double period_min_ms_;
+  double buffer_ms_;
+  std::mutex mutex_;  // for the next two
+  sasl::AccessToken token_;
+  WallTime refresh_at_;
+  io::BlockingWorker worker_{"hw-oauth-login"};  // last: its jobs use the other members
+};
+
+}  // namespace highwater::auth

@@ -1,0 +1,110 @@
+// OAUTHBEARER. Unlike Apache Kafka, it accepts unsigned tokens only when their handler class is configured by name.
+#include "auth/server/authenticator.h"
+#include "auth/server/key_source.h"
+#include "foundation/base/whole_number.h"
+#include "machines/sasl/oauthbearer.h"
+#include "machines/sasl/text.h"
+
+namespace highwater::auth {
+namespace {
+
+class OAuthAuthenticator final : public Authenticator {
+ public:
+  // Without `keys`, only unsigned tokens are accepted.
+  OAuthAuthenticator(std::unique_ptr<KeySource> keys, sasl::ClaimRules rules)
+      : keys_(std::move(keys)), rules_(std::move(rules)) {}
+
+  std::unique_ptr<ServerExchange> begin() override;
+
+  io::Task<Result<sasl::Identity>> validate(io::Reactor& reactor, std::string token) {
+    if (keys_ == nullptr) {
+      if (!sasl::is_unsigned_token(token)) co_return failure("this listener accepts only unsigned tokens");
+    } else {
+      const sasl::Signature signature = co_await keys_->verify(reactor, token);
+      switch (signature) {
+        case sasl::Signature::valid:
+          break;
+        case sasl::Signature::invalid:
+          co_return failure("the token is malformed or its signature is wrong");
+        case sasl::Signature::unknown_key:
+          co_return failure("the token's key is not in the key set");
+        case sasl::Signature::forbidden_algorithm:
+          co_return failure("the token is not signed with an RS, PS or ES algorithm");
+      }
+    }
+    co_return sasl::check_claims(token, rules_, reactor.wall_now());
+  }
+
+ private:
+  std::unique_ptr<KeySource> keys_;
+  sasl::ClaimRules rules_;
+};
+
+class OAuthExchange final : public ServerExchange {
+ public:
+  explicit OAuthExchange(OAuthAuthenticator& authenticator) : authenticator_(authenticator) {}
+
+  io::Task<sasl::ServerStep> step(io::Reactor& reactor, metadata::ImageHandle, std::string message) override {
+    const auto parsed = sasl::parse_bearer_message(message);
+    if (!parsed) co_return std::unexpected(parsed.error());
+    auto identity = co_await authenticator_.validate(reactor, parsed->token);
+    if (!identity)
+      co_return std::unexpected(sasl::Rejection{identity.error().text, std::string(sasl::bearer_error), true});
+    if (!parsed->authorization_id.empty() && parsed->authorization_id != identity->user)
+      co_return sasl::reject_authorization_id();
+    co_return sasl::ServerReply{"", std::move(*identity)};
+  }
+
+ private:
+  OAuthAuthenticator& authenticator_;
+};
+
+std::unique_ptr<ServerExchange> OAuthAuthenticator::begin() { return std::make_unique<OAuthExchange>(*this); }
+
+AuthenticatorResult unsecured_authenticator(const SaslSettings& settings, const Logger& log) {
+  sasl::ClaimRules rules;
+  for (const auto& [option, value] : settings.login_module().options) {
+    if (option == "unsecuredValidatorPrincipalClaimName") rules.subject_claim = value;
+    if (option == "unsecuredValidatorScopeClaimName") rules.scope_claim = value;
+    if (option == "unsecuredValidatorRequiredScope") {
+      for (const std::string_view scope : sasl::split(value, ' '))
+        if (!scope.empty()) rules.scopes.emplace_back(scope);
+    }
+    if (option == "unsecuredValidatorAllowableClockSkewMs") {
+      const auto skew = whole_number<std::uint32_t>(value);
+      if (!skew) return settings.jaas_failure(option + " must be a number of milliseconds");
+      rules.clock_skew_ms = *skew;
+    }
+  }
+  log.warn("OAUTHBEARER accepts unsigned tokens: anybody can log in under any name. Use this only for development");
+  return std::make_unique<OAuthAuthenticator>(nullptr, std::move(rules));
+}
+
+}  // namespace
+
+AuthenticatorResult oauth_authenticator(const SaslSettings& settings, const Logger& log) {
+  if (settings.simple_class_name("sasl.server.callback.handler.class") ==
+      "OAuthBearerUnsecuredValidatorCallbackHandler")
+    return unsecured_authenticator(settings, log);
+  if (settings.text("sasl.oauthbearer.jwks.endpoint.url").empty()) {
+    return failure(
+        "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url. To accept unsigned tokens in development, set "
+        "sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.internals.unsecured."
+        "OAuthBearerUnsecuredValidatorCallbackHandler");
+  }
+  sasl::ClaimRules rules;
+  rules.issuer = settings.text("sasl.oauthbearer.expected.issuer");
+  rules.audiences = split_list(settings.text("sasl.oauthbearer.expected.audience"));
+  if (rules.issuer.empty() || rules.audiences.empty()) {
+    return failure(
+        "OAUTHBEARER needs sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience; without "
+        "them, a token for any other service of the provider would be accepted");
+  }
+  rules.subject_claim = settings.text("sasl.oauthbearer.sub.claim.name", "sub");
+  rules.clock_skew_ms = static_cast<std::int64_t>(settings.number("sasl.oauthbearer.clock.skew.seconds") * 1000);
+  auto keys = KeySource::create(settings, log);
+  if (!keys) return std::unexpected(keys.error());
+  return std::make_unique<OAuthAuthenticator>(std::move(*keys), std::move(rules));
+}
+
+}  // namespace highwater::auth

@@ -1,0 +1,33 @@
+// The client side of SASL as a Channel sees it. The module auth/client implements it for each mechanism.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "foundation/base/result.h"
+#include "io/reactor.h"
+
+namespace highwater::link {
+
+// One login on one connection. Its SaslLogin outlives it.
+class SaslExchange {
+ public:
+  // The next message to send, or nothing when the login is complete.
+  using Step = Result<std::optional<std::string>>;
+
+  virtual ~SaslExchange() = default;
+  // `challenge` is the server's last message; empty in the first call.
+  virtual io::Task<Step> respond(std::string challenge) = 0;
+};
+
+// The credentials of a client or node. Shared by its connections on all cores.
+class SaslLogin {
+ public:
+  virtual ~SaslLogin() = default;
+  virtual std::string_view mechanism() const = 0;
+  virtual std::unique_ptr<SaslExchange> begin(io::Reactor& reactor, const std::string& host) = 0;
+};
+
+}  // namespace highwater::link

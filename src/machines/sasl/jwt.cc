@@ -1,0 +1,227 @@
+#include "machines/sasl/jwt.h"
+
+#include <cjose/cjose.h>
+#include <fmt/core.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "foundation/base/whole_number.h"
+#include "foundation/crypto/base64.h"
+#include "machines/sasl/oauthbearer.h"
+#include "machines/sasl/text.h"
+
+namespace highwater::sasl {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr std::size_t keys_max = 1000;
+constexpr std::size_t rsa_bits_min = 2048;
+constexpr std::array<std::string_view, 9> signature_algorithms = {"RS256", "RS384", "RS512", "PS256", "PS384",
+                                                                  "PS512", "ES256", "ES384", "ES512"};
+
+// Malformed text gives a value without members.
+Json parse_json(std::string_view text) { return Json::parse(text, nullptr, false); }
+
+std::string json_text(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
+
+Json token_part(std::string_view token, std::size_t index) {
+  const auto parts = split(token, '.', 4);
+  return parts.size() == 3 ? parse_json(crypto::decode_base64url(parts[index]).value_or("")) : Json();
+}
+
+Json header_of(std::string_view token) { return token_part(token, 0); }
+Json claims_of(std::string_view token) { return token_part(token, 1); }
+
+std::string string_member(const Json& object, const std::string& name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+// Of a member that is one string or an array of them.
+std::vector<std::string> strings_member(const Json& object, const std::string& name) {
+  std::vector<std::string> values;
+  const auto found = object.find(name);
+  if (found == object.end() || found->is_object()) return values;
+  for (const Json& value : *found)
+    if (value.is_string()) values.push_back(value.get<std::string>());
+  return values;
+}
+
+// Converts seconds to milliseconds, in a range where sums cannot overflow.
+std::optional<std::int64_t> time_member(const Json& object, const std::string& name) {
+  const auto found = object.find(name);
+  if (found == object.end() || !found->is_number()) return std::nullopt;
+  return static_cast<std::int64_t>(std::clamp(found->get<double>(), -1e14, 1e14) * 1000);
+}
+
+bool has_scope(const std::vector<std::string>& granted, std::string_view scope) {
+  return std::ranges::any_of(
+      granted, [&](const std::string& words) { return std::ranges::count(split(words, ' '), scope) > 0; });
+}
+
+// Returns when a session with this token ends.
+Result<WallTime> check_times(const Json& claims, std::int64_t skew_ms, WallTime now) {
+  const auto expires = time_member(claims, "exp");
+  if (!expires) return failure("the token has no exp claim");
+  if (now.ms >= *expires + skew_ms)
+    return failure(fmt::format("the token expired {} s ago", (now.ms - *expires) / 1000));
+  if (claims.contains("nbf") && time_member(claims, "nbf").value_or(INT64_MAX) > now.ms + skew_ms)
+    return failure("the token is not valid yet (nbf)");
+  return WallTime{*expires > now.ms ? *expires : *expires + skew_ms};
+}
+
+}  // namespace
+
+struct KeySet::Key {
+  std::string id;
+  std::string type;
+  std::string algorithm;  // empty: any of its type
+  std::shared_ptr<cjose_jwk_t> jwk;
+
+  bool fits(std::string_view wanted) const {
+    return (algorithm.empty() || algorithm == wanted) && (type == "EC") == wanted.starts_with("ES");
+  }
+
+  bool has_signed(std::string_view token) const {
+    cjose_err error{};
+    const std::unique_ptr<cjose_jws_t, decltype(&cjose_jws_release)> jws(
+        cjose_jws_import(token.data(), token.size(), &error), cjose_jws_release);
+    const bool valid = jws != nullptr && cjose_jws_verify(jws.get(), jwk.get(), &error);
+    ERR_clear_error();
+    return valid;
+  }
+
+  // Returns null if the key is unusable.
+  static std::shared_ptr<const Key> from(const Json& entry) {
+    Key key{string_member(entry, "kid"), string_member(entry, "kty"), string_member(entry, "alg"), nullptr};
+    const bool is_rsa = key.type == "RSA";
+    if ((!is_rsa && key.type != "EC") || (entry.contains("use") && string_member(entry, "use") != "sig"))
+      return nullptr;
+    Json public_part;
+    for (const std::string_view member : split(is_rsa ? "kty n e" : "kty crv x y", ' ')) {
+      const std::string name(member);
+      const std::string value = string_member(entry, name);
+      if (value.empty()) return nullptr;
+      public_part[name] = value;
+    }
+    const std::string text = json_text(public_part);
+    cjose_err error{};
+    cjose_jwk_t* imported = cjose_jwk_import(text.data(), text.size(), &error);
+    ERR_clear_error();
+    if (imported == nullptr) return nullptr;
+    key.jwk.reset(imported, cjose_jwk_release);
+    if (is_rsa && cjose_jwk_get_keysize(imported, &error) < rsa_bits_min) return nullptr;
+    return std::make_shared<const Key>(std::move(key));
+  }
+};
+
+Result<KeySet> KeySet::parse(std::string_view json) {
+  const Json document = parse_json(json);
+  const auto entries = document.find("keys");
+  if (entries == document.end() || !entries->is_array()) return failure("not a JSON object with an array \"keys\"");
+  if (entries->size() > keys_max) return failure(fmt::format("more than {} keys", keys_max));
+  KeySet set;
+  for (const Json& entry : *entries)
+    if (auto key = Key::from(entry)) set.keys_.push_back(std::move(key));
+  if (set.keys_.empty()) return failure("no signature key of type EC, or RSA with at least 2048 bits");
+  return set;
+}
+
+Signature KeySet::verify(std::string_view token) const {
+  constexpr int attempts_max = 8;  // for a token that names no key
+  const Json header = header_of(token);
+  if (!header.is_object() || header.contains("crit")) return Signature::invalid;
+  const std::string algorithm = string_member(header, "alg");
+  if (std::ranges::count(signature_algorithms, algorithm) == 0) return Signature::forbidden_algorithm;
+  const auto parts = split(token, '.');
+  const auto is_base64 = [](std::string_view part) { return !part.empty() && crypto::decode_base64url(part); };
+  if (!std::ranges::all_of(parts, is_base64)) return Signature::invalid;
+
+  const std::string id = string_member(header, "kid");
+  int attempts = 0;
+  for (const auto& key : keys_) {
+    if ((!id.empty() && id != key->id) || !key->fits(algorithm)) continue;
+    if (key->has_signed(token)) return Signature::valid;
+    if (++attempts == attempts_max) break;
+  }
+  return attempts == 0 || id.empty() ? Signature::unknown_key : Signature::invalid;
+}
+
+Result<Identity> check_claims(std::string_view token, const ClaimRules& rules, WallTime now) {
+  const Json claims = claims_of(token);
+  const Result<WallTime> expires = check_times(claims, rules.clock_skew_ms, now);
+  if (!expires) return std::unexpected(expires.error());
+  if (const std::string issuer = string_member(claims, "iss"); !rules.issuer.empty() && issuer != rules.issuer)
+    return failure(fmt::format("the token's issuer {} is not sasl.oauthbearer.expected.issuer", excerpt(issuer)));
+  const auto audiences = strings_member(claims, "aud");
+  if (!rules.audiences.empty() && std::ranges::find_first_of(audiences, rules.audiences) == audiences.end()) {
+    return failure(fmt::format("the token's audience {} is not in sasl.oauthbearer.expected.audience",
+                               excerpt(audiences.empty() ? "" : audiences[0])));
+  }
+  const auto granted = strings_member(claims, rules.scope_claim);
+  for (const std::string& scope : rules.scopes)
+    if (!has_scope(granted, scope)) return failure("the token lacks the scope " + scope);
+  std::string user(trimmed(string_member(claims, rules.subject_claim)));
+  if (user.empty() || user.size() > user_name_bytes_max)
+    return failure("the token has no user name in the claim " + rules.subject_claim);
+  return Identity{std::move(user), *expires};
+}
+
+bool is_unsigned_token(std::string_view token) {
+  return token.ends_with('.') && string_member(header_of(token), "alg") == "none";
+}
+
+Result<std::string> create_unsigned_token(const LoginModule& entry, WallTime now) {
+  Json claims = Json::object();
+  std::string subject_claim = "sub";
+  double lifetime = 3600;
+  for (const auto& [option, value] : entry.options) {
+    std::string_view name = option;
+    if (!consume(name, "unsecuredLogin")) continue;
+    const auto number = whole_number<double>(value);
+    if (!number && (name == "LifetimeSeconds" || name.starts_with("NumberClaim_")))
+      return failure("the option " + option + " must be a number");
+    if (name == "LifetimeSeconds") {
+      lifetime = *number;
+    } else if (name == "PrincipalClaimName") {
+      subject_claim = value;
+    } else if (consume(name, "StringClaim_")) {
+      claims[std::string(name)] = value;
+    } else if (consume(name, "NumberClaim_")) {
+      claims[std::string(name)] = *number;
+    } else if (consume(name, "ListClaim_") && !value.empty()) {  // the first character is the separator
+      Json& list = claims[std::string(name)] = Json::array();
+      for (const auto item : split(std::string_view(value).substr(1), value[0])) list.push_back(std::string(item));
+    }
+  }
+  if (string_member(claims, subject_claim).empty()) {
+    return failure(
+        "no source of tokens: set sasl.oauthbearer.token.endpoint.url, or for unsigned tokens the option "
+        "unsecuredLoginStringClaim_" +
+        subject_claim);
+  }
+  const double seconds = static_cast<double>(now.ms) / 1000;
+  claims["iat"] = seconds;
+  claims["exp"] = seconds + lifetime;
+  return crypto::encode_base64url(R"({"alg":"none"})") + '.' + crypto::encode_base64url(json_text(claims)) + '.';
+}
+
+Result<AccessToken> parse_token_response(std::string_view json, WallTime now) {
+  const Json response = parse_json(json);
+  AccessToken token{string_member(response, response.contains("access_token") ? "access_token" : "id_token")};
+  if (!is_bearer_token(token.value)) return failure("the response has no access_token");
+  if (const auto expires = time_member(claims_of(token.value), "exp")) {
+    token.expires = WallTime{*expires};
+  } else if (const auto lifetime = time_member(response, "expires_in")) {
+    token.expires = WallTime{now.ms + *lifetime};
+  }
+  return token;
+}
+
+std::string parse_token_error(std::string_view json) { return string_member(parse_json(json), "error"); }
+
+}  // namespace highwater::sasl
