@@ -4,6 +4,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "io/linux/addresses.h"
@@ -16,6 +17,7 @@ namespace highwater::io {
 namespace {
 
 constexpr std::size_t lookup_limit = 1024;
+constexpr Duration next_address_delay = Duration::from_ms(250);
 
 // One connection on its way: it is over when the kernel or the clock says so, whoever is first.
 class Attempt final : public EventTarget {
@@ -57,6 +59,23 @@ Task<void> answer(Future<std::vector<SocketAddress>> found, Lookup& lookup) {
 Task<void> give_up(Future<Done> deadline, Lookup& lookup) {
   co_await std::move(deadline);
   if (lookup.over.pending()) lookup.over.complete({});
+}
+
+// Concurrent attempts to connect to the addresses of one name.
+struct Race {
+  LinuxNetwork::Connected result = std::unexpected(IoError::unreachable);
+  Promise<Done> changed;
+};
+
+Task<void> enter_race(Task<LinuxNetwork::Connected> attempt, Race& race) {
+  LinuxNetwork::Connected result = co_await std::move(attempt);
+  if (!race.result) race.result = std::move(result);
+  if (race.changed.pending()) race.changed.complete({});
+}
+
+Task<void> end_head_start(Future<Done> delay, Race& race) {
+  co_await std::move(delay);
+  if (race.changed.pending()) race.changed.complete({});
 }
 
 }  // namespace
@@ -104,11 +123,27 @@ Task<void> LinuxNetwork::dial(Address address, Duration timeout, Promise<Connect
   if (candidates.empty()) candidates = co_await look_up(std::move(address), deadline);
   const bool late = candidates.empty() && reactor_->now() >= deadline;
   Connected result = std::unexpected(late ? IoError::timed_out : IoError::unreachable);
-  for (const SocketAddress& candidate : candidates) {
-    result = co_await dial_one(candidate, deadline);
-    if (result || result.error() == IoError::timed_out || !promise.wanted()) break;
-  }
+  if (!candidates.empty()) result = co_await connect_any(std::move(candidates), deadline);
   promise.complete(std::move(result));
+}
+
+Task<LinuxNetwork::Connected> LinuxNetwork::connect_any(Candidates candidates, Instant deadline) {
+  Race race;
+  TaskGroup attempts(reactor_->ready());
+  for (std::size_t next = 0; !race.result && (next < candidates.size() || attempts.size() > 0);) {
+    auto [promise, changed] = reactor_->make_future<Done>();
+    race.changed = std::move(promise);
+    if (next < candidates.size()) attempts.spawn(enter_race(dial_one(candidates[next++], deadline), race));
+    TaskGroup timer(reactor_->ready());
+    if (next < candidates.size()) {
+      // A short timeout is shared, so that the last address is tried too.
+      const auto sharers = static_cast<std::int64_t>(candidates.size() - next + 1);
+      const Duration share{(deadline - reactor_->now()).nanoseconds / sharers};
+      timer.spawn(end_head_start(reactor_->sleep_until(reactor_->now() + std::min(share, next_address_delay)), race));
+    }
+    co_await std::move(changed);
+  }
+  co_return std::move(race.result);
 }
 
 // Empty when nothing was found in time: the lookup itself cannot be called back, its late answer is dropped.

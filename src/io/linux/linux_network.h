@@ -22,9 +22,13 @@ class LinuxNetwork final : public Network {
   Future<IoResult<std::unique_ptr<Socket>>> connect(Address address, Duration timeout) override;
   IoStatus adopt(Socket& detached) override;
 
- private:
   using Connected = IoResult<std::unique_ptr<Socket>>;
   using Candidates = std::vector<SocketAddress>;
+  // Connects to the first address that accepts. The next one is tried as soon as an attempt fails or has been silent
+  // for 250 ms, while earlier attempts continue (RFC 8305).
+  Task<Connected> connect_any(Candidates candidates, Instant deadline);
+
+ private:
   Task<void> dial(Address address, Duration timeout, Promise<Connected> promise);
   Task<Candidates> look_up(Address address, Instant deadline);
   Task<Connected> dial_one(SocketAddress address, Instant deadline);
