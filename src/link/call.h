@@ -23,6 +23,12 @@ struct CallOptions {
   Duration extra_time;  // on top of the channel's request timeout, for requests that the peer may park
 };
 
+// call() does this; so must whoever decodes a response itself.
+template <class Response>
+void apply_throttle(Channel& channel, const Response& response) {
+  if constexpr (requires { response.throttle_time_ms; }) channel.throttle(Duration::from_ms(response.throttle_time_ms));
+}
+
 template <class Response, class Request>
 io::Task<LinkResult<Answered<Response>>> call(std::shared_ptr<Channel> channel, Request request, CallOptions options) {
   const auto key = static_cast<api::ApiKey>(Request::message_key);
@@ -42,6 +48,7 @@ io::Task<LinkResult<Answered<Response>>> call(std::shared_ptr<Channel> channel, 
     channel->close();
     co_return std::unexpected(LinkError::malformed);
   }
+  apply_throttle(*channel, answered.value);
   co_return LinkResult<Answered<Response>>(std::move(answered));
 }
 

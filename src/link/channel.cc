@@ -14,13 +14,14 @@ namespace {
 
 constexpr std::size_t pieces_per_write = 64;
 constexpr Duration watch_interval = Duration::from_seconds(1);
+constexpr Duration throttle_max = Duration::from_seconds(600);
 
 }  // namespace
 
 Channel::Channel(io::Reactor& reactor, io::Address address, ChannelOptions options)
     : reactor_(&reactor), address_(std::move(address)), options_(std::move(options)), tasks_(reactor.ready()) {}
 
-Channel::~Channel() { fail(LinkError::disconnected); }
+Channel::~Channel() { close(); }
 
 std::optional<std::int16_t> Channel::version_of(api::ApiKey key, std::int16_t lowest, std::int16_t highest) const {
   for (const SpokenVersions& spoken : versions_) {
@@ -36,7 +37,7 @@ io::Task<LinkResult<void>> Channel::open() {
   state_ = State::opening;
   auto socket = co_await reactor_->network().connect(address_, options_.connect_timeout);
   if (!socket.has_value() || state_ != State::opening) {
-    state_ = State::closed;
+    fail(LinkError::unreachable);
     co_return std::unexpected(LinkError::unreachable);
   }
   socket_ = std::move(*socket);
@@ -48,6 +49,7 @@ io::Task<LinkResult<void>> Channel::open() {
   }
   if (state_ != State::opening) co_return std::unexpected(LinkError::disconnected);
   state_ = State::open;
+  if (options_.idle_max) tasks_.spawn(close_when_idle());
   co_return LinkResult<void>{};
 }
 
@@ -64,6 +66,7 @@ Channel::Outgoing Channel::begin(api::ApiKey key, std::int16_t version) {
 }
 
 void Channel::queue(Outgoing& request) {
+  last_used_ = reactor_->now();
   request.writer.patch_i32(0, static_cast<std::int32_t>(request.writer.size() - 4));
   for (Slice& piece : request.writer.take()) outgoing_.push_back(std::move(piece));
   if (!writing_) {
@@ -80,13 +83,31 @@ io::Future<LinkResult<Answer>> Channel::exchange(Outgoing request) {
   if (full()) return Answered::ready(std::unexpected(LinkError::busy));
   auto [promise, future] = reactor_->make_future<LinkResult<Answer>>();
   pending_.push_back(
-      {request.key, request.version, request.correlation_id, reactor_->now() + request.timeout, std::move(promise)});
+      {request.key, request.version, request.correlation_id, reactor_->now(), request.timeout, std::move(promise)});
   queue(request);
-  if (!watching_ && state_ != State::closed) {
-    watching_ = true;
-    tasks_.spawn(watch_deadlines());
-  }
+  start_watching();
   return std::move(future);
+}
+
+void Channel::start_watching() {
+  if (watching_ || state_ == State::closed) return;
+  watching_ = true;
+  tasks_.spawn(watch_deadlines());
+}
+
+io::Future<LinkResult<void>> Channel::flushed() {
+  using Flushed = io::Future<LinkResult<void>>;
+  if (state_ == State::closed) return Flushed::ready(std::unexpected(LinkError::disconnected));
+  if (outgoing_.empty()) return Flushed::ready({});
+  auto [promise, future] = reactor_->make_future<LinkResult<void>>();
+  if (flush_waiters_.empty()) flush_started_ = reactor_->now();
+  flush_waiters_.push_back(std::move(promise));
+  start_watching();
+  return std::move(future);
+}
+
+void Channel::throttle(Duration time) {
+  if (time > Duration{}) throttled_until_ = std::max(throttled_until_, reactor_->now() + std::min(time, throttle_max));
 }
 
 LinkResult<void> Channel::send_only(Outgoing request) {
@@ -135,6 +156,7 @@ bool Channel::deliver(Slice frame) {
   if (header.correlation_id != first.correlation_id) return false;
   auto promise = std::move(first.promise);
   pending_.pop_front();
+  last_used_ = reactor_->now();
   const ByteView body = reader.rest();
   promise.complete(Answer{std::move(frame), body});
   return true;
@@ -142,6 +164,10 @@ bool Channel::deliver(Slice frame) {
 
 io::Task<void> Channel::write_loop() {
   while (!outgoing_.empty() && state_ != State::closed) {
+    if (throttled_until_ > reactor_->now()) {
+      co_await reactor_->sleep_until(throttled_until_);
+      continue;
+    }
     std::array<ByteView, pieces_per_write> pieces;
     const std::size_t count = std::min(outgoing_.size(), pieces_per_write);
     for (std::size_t i = 0; i < count; ++i) pieces[i] = outgoing_[i].view();
@@ -161,13 +187,16 @@ io::Task<void> Channel::write_loop() {
     if (!status.has_value()) fail(LinkError::disconnected);
   }
   writing_ = false;
+  for (auto& waiter : std::exchange(flush_waiters_, {})) waiter.complete({});
 }
 
 // Kafka's clients give up a connection on which an answer is overdue: what comes later could not be told apart.
 io::Task<void> Channel::watch_deadlines() {
-  while (!pending_.empty()) {
+  while (!pending_.empty() || !flush_waiters_.empty()) {
     Instant earliest = Instant::never();
-    for (const Pending& each : pending_) earliest = std::min(earliest, each.deadline);
+    if (!flush_waiters_.empty()) earliest = std::max(flush_started_, throttled_until_) + options_.request_timeout;
+    for (const Pending& each : pending_)
+      earliest = std::min(earliest, std::max(each.queued, throttled_until_) + each.timeout);
     if (earliest <= reactor_->now()) {
       fail(LinkError::timed_out);
       break;
@@ -178,7 +207,22 @@ io::Task<void> Channel::watch_deadlines() {
   watching_ = false;
 }
 
+// Load balancers drop idle flows silently; the next request on one would wait for its whole timeout.
+io::Task<void> Channel::close_when_idle() {
+  const Duration idle_max = std::max(*options_.idle_max, Duration::from_ms(1));
+  while (state_ != State::closed) {
+    co_await reactor_->sleep_until(last_used_ + idle_max);
+    if (!pending_.empty() || writing_ || throttled_until_ > reactor_->now()) last_used_ = reactor_->now();
+    if (last_used_ + idle_max <= reactor_->now()) close();
+  }
+}
+
 void Channel::fail(LinkError error) {
+  if (state_ != State::closed && options_.failure_count != nullptr) ++*options_.failure_count;
+  shut_down(error);
+}
+
+void Channel::shut_down(LinkError error) {
   if (state_ == State::closed) return;
   state_ = State::closed;
   outgoing_.clear();
@@ -186,6 +230,7 @@ void Channel::fail(LinkError error) {
   auto pending = std::move(pending_);
   pending_.clear();
   for (Pending& each : pending) each.promise.complete(std::unexpected(error));
+  for (auto& waiter : std::exchange(flush_waiters_, {})) waiter.complete(std::unexpected(error));
 }
 
 }  // namespace highwater::link

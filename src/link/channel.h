@@ -22,12 +22,13 @@
 namespace highwater::link {
 
 enum class LinkError : std::uint8_t {
-  unreachable,   // could not be dialled: refused, no route, dialling took too long
-  disconnected,  // ended or reset by the peer or by close(); a request may or may not have been carried out
-  timed_out,     // no answer within the deadline; the same doubt
-  malformed,     // the peer does not speak Kafka, or not correctly
-  unsupported,   // no version of the request that both sides speak; nothing was sent
-  busy,          // in_flight_max requests wait already; nothing was sent
+  unreachable,     // could not be dialled: refused, no route, dialling took too long
+  disconnected,    // ended or reset by the peer or by close(); a request may or may not have been carried out
+  timed_out,       // no answer within the deadline; the same doubt
+  malformed,       // the peer does not speak Kafka, or not correctly
+  unsupported,     // no version of the request that both sides speak; nothing was sent
+  busy,            // in_flight_max requests wait already; nothing was sent
+  authentication,  // the TLS handshake or the login failed; retrying does not help. See Channel::failure_text()
 };
 
 template <class T>
@@ -39,6 +40,9 @@ struct ChannelOptions {
   Duration request_timeout = Duration::from_seconds(30);
   std::size_t in_flight_max = 5;
   std::size_t answer_bytes_max = std::size_t{128} << 20;
+  std::optional<Duration> idle_max = {};  // an unused connection is closed after this time
+  // If set, counts the connections that were lost or could not be opened; close() does not count.
+  std::shared_ptr<std::uint64_t> failure_count = {};
 };
 
 // The body of an answer, after its header; the frame keeps it alive.
@@ -57,7 +61,9 @@ class Channel {
   // Dials and asks for the peer's versions. Once, before anything else. The channel must outlive the task.
   io::Task<LinkResult<void>> open();
   bool usable() const { return state_ == State::open; }
-  void close() { fail(LinkError::disconnected); }
+  void close() { shut_down(LinkError::disconnected); }
+  // The cause of LinkError::authentication, for people.
+  const std::string& failure_text() const { return failure_text_; }
   std::size_t in_flight() const { return pending_.size(); }
   bool full() const { return pending_.size() >= options_.in_flight_max; }
   const io::Address& address() const { return address_; }
@@ -80,6 +86,13 @@ class Channel {
   io::Future<LinkResult<Answer>> exchange(Outgoing request);
   // For Produce with acks=0, which has no answer.
   LinkResult<void> send_only(Outgoing request);
+  // Ready when the socket has accepted everything queued; the request timeout applies.
+  io::Future<LinkResult<void>> flushed();
+
+  // The broker does not read this connection for that long (KIP-219), so nothing is written and timeouts start
+  // afterwards. At most 10 minutes are honoured.
+  void throttle(Duration time);
+  Instant throttled_until() const { return throttled_until_; }
 
  private:
   enum class State : std::uint8_t { fresh, opening, open, closed };
@@ -87,7 +100,8 @@ class Channel {
     api::ApiKey key;
     std::int16_t version;
     std::int32_t correlation_id;
-    Instant deadline;
+    Instant queued;
+    Duration timeout;
     io::Promise<LinkResult<Answer>> promise;
   };
   struct SpokenVersions {
@@ -101,9 +115,12 @@ class Channel {
   io::Task<bool> read_exactly(MutableBytes target);
   io::Task<void> write_loop();
   io::Task<void> watch_deadlines();
+  io::Task<void> close_when_idle();
+  void start_watching();
   void queue(Outgoing& request);
   bool deliver(Slice frame);
   void fail(LinkError error);
+  void shut_down(LinkError error);
 
   io::Reactor* reactor_;
   io::Address address_;
@@ -115,6 +132,11 @@ class Channel {
   std::vector<std::pair<std::string, std::int16_t>> features_;
   std::deque<Pending> pending_;
   std::deque<Slice> outgoing_;
+  std::vector<io::Promise<LinkResult<void>>> flush_waiters_;
+  Instant flush_started_;
+  Instant throttled_until_;
+  Instant last_used_;
+  std::string failure_text_;
   bool writing_ = false;
   bool watching_ = false;
   io::TaskGroup tasks_;  // last: its frames use all of the above

@@ -1,5 +1,7 @@
 #include "link/peers.h"
 
+#include <algorithm>
+
 namespace highwater::link {
 
 void Peers::place(NodeId node, std::string_view listener, io::Address address) {
@@ -38,7 +40,10 @@ io::Task<Peers::Dialled> Peers::channel(io::Address address) {
   dialling_.emplace(place, dialled);
   const LinkResult<void> opened = co_await dialled->open();
   dialling_.erase({place, dialled});
-  if (!opened.has_value()) co_return std::unexpected(opened.error());
+  if (!opened.has_value()) {
+    failure_text_ = dialled->failure_text();
+    co_return std::unexpected(opened.error());
+  }
   // Two coroutines may have dialled at once: the first one wins, so that one peer has one order of requests.
   if (const auto found = channels_.find(place); found != channels_.end() && found->second->usable())
     co_return Dialled(found->second);
@@ -52,9 +57,13 @@ std::shared_ptr<Channel> Peers::open_channel(const io::Address& address) const {
 }
 
 std::shared_ptr<Channel> Peers::any_open() const {
+  const auto load = [this](const Channel& channel) {
+    return std::pair(std::max(channel.throttled_until(), reactor_->now()), channel.in_flight());
+  };
+  std::shared_ptr<Channel> best;
   for (const auto& [place, channel] : channels_)
-    if (channel->usable()) return channel;
-  return nullptr;
+    if (channel->usable() && (best == nullptr || load(*channel) < load(*best))) best = channel;
+  return best;
 }
 
 void Peers::hang_up(NodeId node, std::string_view listener) {

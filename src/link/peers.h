@@ -34,7 +34,7 @@ class Peers {
   io::Task<Dialled> channel(io::Address address);
   // The open channel; null when there is none.
   std::shared_ptr<Channel> open_channel(const io::Address& address) const;
-  // Whichever is open; null when none is.
+  // The open channel that is least throttled and least loaded; null when none is.
   std::shared_ptr<Channel> any_open() const;
   // The node has no connection of before any more: closes the channel to it, open or being dialled.
   void hang_up(NodeId node, std::string_view listener);
@@ -42,6 +42,8 @@ class Peers {
   void disconnect();
 
   const ChannelOptions& options() const { return options_; }
+  // Channel::failure_text() of the last channel that could not be opened.
+  const std::string& failure_text() const { return failure_text_; }
 
  private:
   using Place = std::pair<std::string, std::uint16_t>;
@@ -52,6 +54,7 @@ class Peers {
   std::map<NodeId, std::map<std::string, io::Address, std::less<>>> places_;  // by listener
   std::map<Place, std::shared_ptr<Channel>> channels_;
   std::set<std::pair<Place, std::shared_ptr<Channel>>> dialling_;
+  std::string failure_text_;
 };
 
 }  // namespace highwater::link

@@ -8,25 +8,44 @@
 
 namespace highwater::link {
 
-// KIP-511: the newest version is tried first; who does not know it answers in version 0 with what it knows.
-io::Task<LinkResult<void>> Channel::ask_versions() {
-  const std::int16_t newest = messages::ApiVersionsRequest::highest_version;
-  Outgoing request = begin(api::ApiKey::api_versions, newest);
-  request.timeout = std::min(options_.connect_timeout, options_.request_timeout);  // until then nobody is connected
-  encode(request.writer,
-         messages::ApiVersionsRequest{.client_software_name = "highwater", .client_software_version = "4.3"}, newest);
-  auto answer = co_await exchange(std::move(request));
-  if (!answer.has_value()) co_return std::unexpected(answer.error());
-  wire::Reader peek(answer->body);
-  const std::int16_t code = peek.i16();
-  const bool old = code == api::wire_code(api::ErrorCode::unsupported_version);
-  wire::Reader reader(answer->body);
+namespace {
+
+// An UNSUPPORTED_VERSION response has version 0. It lists the range of ApiVersions alone, or nothing before Kafka 2.4.
+std::int16_t offered_version(ByteView body) {
+  wire::Reader reader(body);
   messages::ApiVersionsResponse response;
-  if (!decode(reader, old ? std::int16_t{0} : newest, response)) co_return std::unexpected(LinkError::malformed);
-  if (code != 0 && !old) co_return std::unexpected(LinkError::malformed);
-  for (const auto& each : response.api_keys) versions_.push_back({each.api_key, each.min_version, each.max_version});
-  for (const auto& each : response.finalized_features) features_.emplace_back(each.name.str(), each.max_version_level);
-  co_return LinkResult<void>{};
+  if (!decode(reader, std::int16_t{0}, response)) return 0;
+  for (const auto& each : response.api_keys)
+    if (each.api_key == static_cast<std::int16_t>(api::ApiKey::api_versions)) return each.max_version;
+  return 0;
+}
+
+}  // namespace
+
+// KIP-511: the newest version is tried first, then the one that the peer offers.
+io::Task<LinkResult<void>> Channel::ask_versions() {
+  for (std::int16_t version = messages::ApiVersionsRequest::highest_version;;) {
+    Outgoing request = begin(api::ApiKey::api_versions, version);
+    request.timeout = std::min(options_.connect_timeout, options_.request_timeout);  // part of connecting
+    encode(request.writer,
+           messages::ApiVersionsRequest{.client_software_name = "highwater", .client_software_version = "4.3"},
+           version);
+    auto answer = co_await exchange(std::move(request));
+    if (!answer.has_value()) co_return std::unexpected(answer.error());
+    if (wire::Reader(answer->body).i16() == api::wire_code(api::ErrorCode::unsupported_version)) {
+      const std::int16_t offered = offered_version(answer->body);
+      if (offered < 0 || offered >= version) co_return std::unexpected(LinkError::malformed);
+      version = offered;
+      continue;
+    }
+    wire::Reader reader(answer->body);
+    messages::ApiVersionsResponse response;
+    if (!decode(reader, version, response) || response.error_code != 0) co_return std::unexpected(LinkError::malformed);
+    for (const auto& each : response.api_keys) versions_.push_back({each.api_key, each.min_version, each.max_version});
+    for (const auto& each : response.finalized_features)
+      features_.emplace_back(each.name.str(), each.max_version_level);
+    co_return LinkResult<void>{};
+  }
 }
 
 std::int16_t Channel::feature_level(std::string_view feature) const {

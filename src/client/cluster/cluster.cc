@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
+#include "client/cluster/backoff.h"
 #include "link/call.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"
@@ -18,7 +20,10 @@ constexpr std::size_t partitions_max = 100'000;
 constexpr std::int8_t controller_endpoints = 2;
 
 TopicFacts facts_of(const messages::MetadataResponse::MetadataResponseTopic& topic) {
-  TopicFacts facts{.error = api::error_from_wire(topic.error_code), .id = topic.topic_id, .partitions = {}};
+  TopicFacts facts{.error = api::error_from_wire(topic.error_code),
+                   .id = topic.topic_id,
+                   .partitions = {},
+                   .is_internal = topic.is_internal};
   for (const auto& partition : topic.partitions) {
     const auto index = static_cast<std::size_t>(partition.partition_index);
     if (partition.partition_index < 0 || index >= partitions_max) continue;
@@ -37,11 +42,16 @@ void keep_later_leaders(const TopicFacts& known, TopicFacts& told) {
     if (told.partitions[i].epoch < known.partitions[i].epoch) told.partitions[i] = known.partitions[i];
 }
 
+ClusterOptions with_failure_count(ClusterOptions options) {
+  options.channel.failure_count = std::make_shared<std::uint64_t>(0);
+  return options;
+}
+
 }  // namespace
 
 Cluster::Cluster(io::Reactor& reactor, ClusterOptions options)
     : reactor_(&reactor),
-      options_(std::move(options)),
+      options_(with_failure_count(std::move(options))),
       peers_(reactor, options_.channel),
       fetched_from_(reactor, options_.channel) {}
 
@@ -65,10 +75,37 @@ void Cluster::disconnect() {
   fetched_from_.disconnect();
 }
 
+bool Cluster::metadata_is_stale(const std::string& name) const {
+  const TopicFacts* facts = topic(name);
+  return facts == nullptr || facts->updated + options_.metadata_age_max <= reactor_->now() ||
+         facts->connection_failures != *options_.channel.failure_count;
+}
+
 io::Task<Cluster::Dialled> Cluster::dial(link::Peers& peers, io::Address address) {
+  if (auto open = peers.open_channel(address); open != nullptr) co_return Dialled(std::move(open));
+  const std::pair key(address.host, address.port);
+  if (const auto found = reconnects_.find(key);
+      found != reconnects_.end() && found->second.not_before > reactor_->now()) {
+    ++*options_.channel.failure_count;
+    co_return std::unexpected(found->second.error);
+  }
   auto dialled = co_await peers.channel(std::move(address));
-  if (!dialled.has_value()) co_return std::unexpected(ClientError::of(dialled.error()));
-  co_return Dialled(std::move(*dialled));
+  if (dialled.has_value()) {
+    reconnects_.erase(key);
+    co_return Dialled(std::move(*dialled));
+  }
+  Reconnect& reconnect = reconnects_[key];
+  reconnect.error = ClientError::of(dialled.error(), peers.failure_text());
+  reconnect.not_before =
+      reactor_->now() + exponential_backoff(options_.reconnect_backoff_min, options_.reconnect_backoff_max,
+                                            ++reconnect.failures, reactor_->random());
+  co_return std::unexpected(reconnect.error);
+}
+
+io::Task<Cluster::Dialled> Cluster::dedicated_channel(io::Address address) {
+  link::Peers unshared(*reactor_, options_.channel);
+  Dialled dialled = co_await dial(unshared, std::move(address));
+  co_return dialled;
 }
 
 io::Task<Cluster::Dialled> Cluster::channel(NodeId node) {
@@ -94,11 +131,12 @@ io::Task<Cluster::Dialled> Cluster::any_channel() {
   if (auto open = peers_.any_open(); open != nullptr) co_return Dialled(std::move(open));
   std::vector<io::Address> candidates;
   for (const auto& [node, address] : brokers_) candidates.push_back(address);
-  for (const io::Address& address : options_.bootstrap) candidates.push_back(address);
+  if (candidates.empty() || options_.rebootstrap_after)
+    for (const io::Address& address : options_.bootstrap) candidates.push_back(address);
   ClientError last = ClientError::of(link::LinkError::unreachable);
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     Dialled dialled = co_await dial(peers_, candidates[next_candidate_++ % candidates.size()]);
-    if (dialled.has_value()) co_return dialled;
+    if (dialled.has_value() || dialled.error().link == link::LinkError::authentication) co_return dialled;
     last = dialled.error();
   }
   co_return std::unexpected(last);
@@ -124,37 +162,75 @@ io::Task<ClientResult<void>> Cluster::refresh_controllers() {
 }
 
 io::Task<ClientResult<void>> Cluster::refresh(std::vector<std::string> topics) {
-  if (options_.nodes == ClusterOptions::Nodes::controllers) {
-    ClientResult<void> refreshed = co_await refresh_controllers();
-    co_return refreshed;
-  }
+  if (options_.nodes == ClusterOptions::Nodes::controllers) return refresh_controllers();
+  return load_metadata(std::move(topics));
+}
+
+io::Task<ClientResult<void>> Cluster::refresh_all() { return load_metadata(std::nullopt); }
+
+void Cluster::rebootstrap() {
+  disconnect();
+  brokers_.clear();
+  reconnects_.clear();
+  rebootstrap_at_ = Instant::never();
+  ++*options_.channel.failure_count;
+}
+
+io::Task<ClientResult<void>> Cluster::load_metadata(TopicNames topics) {
+  if (rebootstrap_at_ <= reactor_->now()) rebootstrap();
+  if (options_.rebootstrap_after)
+    rebootstrap_at_ = std::min(rebootstrap_at_, reactor_->now() + *options_.rebootstrap_after);
   Dialled channel = co_await any_channel();
   if (!channel.has_value()) co_return std::unexpected(channel.error());
   messages::MetadataRequest request;
-  for (const std::string& name : topics) {
-    messages::MetadataRequest::MetadataRequestTopic wanted;
-    wanted.name = name;
-    request.topics->push_back(std::move(wanted));
+  if (topics) {
+    for (const std::string& name : *topics) request.topics->emplace_back().name = name;
+  } else {
+    request.topics.reset();
   }
   request.allow_auto_topic_creation = options_.auto_create == ClusterOptions::Creation::allowed;
+  const std::uint64_t connection_failures = *options_.channel.failure_count;
   const link::CallOptions call_options;
   auto answer = co_await link::call<messages::MetadataResponse>(*channel, std::move(request), call_options);
   if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
   const messages::MetadataResponse& response = answer->value;
-  brokers_.clear();
-  for (const auto& broker : response.brokers) {
-    brokers_[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
+  const api::ErrorCode code = api::error_from_wire(response.error_code);
+  if (code == api::ErrorCode::rebootstrap_required && options_.rebootstrap_after) {
+    rebootstrap();
+    co_return std::unexpected(ClientError::of(link::LinkError::disconnected));
   }
+  if (code != api::ErrorCode::none) co_return std::unexpected(ClientError::of(code));
+  // A broker that is starting knows no brokers yet. What is known stays, and another broker is asked next.
+  if (response.brokers.empty()) {
+    if ((*channel)->in_flight() == 0) (*channel)->close();
+    co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
+  }
+  store(response, connection_failures);
+  if (!topics) {
+    std::set<std::string> listed;
+    for (const auto& each : response.topics)
+      if (each.name.has_value()) listed.insert(each.name->str());
+    std::erase_if(topics_, [&](const auto& known) { return !listed.contains(known.first); });
+  }
+  co_return ClientResult<void>{};
+}
+
+void Cluster::store(const messages::MetadataResponse& response, std::uint64_t connection_failures) {
+  rebootstrap_at_ = Instant::never();
+  brokers_.clear();
+  for (const auto& broker : response.brokers)
+    brokers_[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
   controller_ = response.controller_id;
   if (response.cluster_id.has_value()) cluster_id_ = response.cluster_id->str();
   for (const auto& each : response.topics) {
     if (!each.name.has_value()) continue;
-    TopicFacts told = facts_of(each);
+    TopicFacts received = facts_of(each);
+    received.updated = reactor_->now();
+    received.connection_failures = connection_failures;
     TopicFacts& known = topics_[each.name->str()];
-    keep_later_leaders(known, told);
-    known = std::move(told);
+    keep_later_leaders(known, received);
+    known = std::move(received);
   }
-  co_return ClientResult<void>{};
 }
 
 }  // namespace highwater::client

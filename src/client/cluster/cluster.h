@@ -13,6 +13,7 @@
 #include "foundation/base/ids.h"
 #include "io/reactor.h"
 #include "link/peers.h"
+#include "protocol/messages/fwd.h"
 
 namespace highwater::client {
 
@@ -22,6 +23,13 @@ struct ClusterOptions {
   enum class Creation : std::uint8_t { allowed, forbidden } auto_create = Creation::allowed;
   // Whom the bootstrap list names. Controllers know each other, and no topics (KIP-919).
   enum class Nodes : std::uint8_t { brokers, controllers } nodes = Nodes::brokers;
+  Duration metadata_age_max = Duration::from_seconds(300);
+  // After a failed attempt to connect, further attempts to that address fail at once for this long.
+  Duration reconnect_backoff_min = {};
+  Duration reconnect_backoff_max = {};
+  // The client returns to the bootstrap list when no known broker is reachable, when a broker demands it, and after
+  // this long without metadata (KIP-899, KIP-1102). Empty: never.
+  std::optional<Duration> rebootstrap_after = Duration::from_seconds(300);
 };
 
 struct PartitionLeader {
@@ -33,6 +41,9 @@ struct TopicFacts {
   api::ErrorCode error = api::ErrorCode::none;
   Uuid id;
   std::vector<PartitionLeader> partitions;  // by index
+  bool is_internal = false;
+  Instant updated = {};
+  std::uint64_t connection_failures = 0;  // of the cluster, when the metadata was requested
 };
 
 class Cluster {
@@ -52,9 +63,14 @@ class Cluster {
   const TopicFacts* topic(const std::string& name) const;
   std::optional<PartitionLeader> leader(const std::string& topic, std::int32_t partition) const;
   void forget_topic(const std::string& name) { topics_.erase(name); }
+  const std::map<std::string, TopicFacts>& topics() const { return topics_; }
+  // True if the topic was never loaded, if metadata_age_max has passed, or if a connection has failed since.
+  bool metadata_is_stale(const std::string& topic) const;
 
   // Asks any broker for the brokers and these topics (none: only brokers).
   io::Task<ClientResult<void>> refresh(std::vector<std::string> topics);
+  // Loads all topics, and forgets those that no longer exist.
+  io::Task<ClientResult<void>> refresh_all();
   // The open channel to a broker; dials when there is none.
   io::Task<ClientResult<std::shared_ptr<link::Channel>>> channel(NodeId node);
   // Null when there is none.
@@ -63,12 +79,24 @@ class Cluster {
   io::Task<ClientResult<std::shared_ptr<link::Channel>>> fetch_channel(NodeId node);
   // To any broker: one that is connected, else the known brokers, else the bootstrap list, in turn.
   io::Task<ClientResult<std::shared_ptr<link::Channel>>> any_channel();
+  // A new connection that only the caller uses.
+  io::Task<ClientResult<std::shared_ptr<link::Channel>>> dedicated_channel(io::Address address);
   // Closes every connection.
   void disconnect();
 
  private:
   using Dialled = ClientResult<std::shared_ptr<link::Channel>>;
-  static io::Task<Dialled> dial(link::Peers& peers, io::Address address);
+  using TopicNames = std::optional<std::vector<std::string>>;  // empty: all topics
+  struct Reconnect {
+    std::int32_t failures = 0;
+    Instant not_before;
+    ClientError error;
+  };
+
+  io::Task<Dialled> dial(link::Peers& peers, io::Address address);
+  io::Task<ClientResult<void>> load_metadata(TopicNames topics);
+  void store(const messages::MetadataResponse& response, std::uint64_t connection_failures);
+  void rebootstrap();
   io::Task<ClientResult<void>> refresh_controllers();
 
   io::Reactor* reactor_;
@@ -80,6 +108,8 @@ class Cluster {
   link::Peers peers_;
   link::Peers fetched_from_;
   std::size_t next_candidate_ = 0;
+  std::map<std::pair<std::string, std::uint16_t>, Reconnect> reconnects_;
+  Instant rebootstrap_at_ = Instant::never();
 };
 
 }  // namespace highwater::client

@@ -1,8 +1,6 @@
 #include "client/cluster/coordinator.h"
 
-#include <algorithm>
-#include <array>
-
+#include "protocol/api/versions.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 
@@ -12,29 +10,23 @@ namespace {
 
 using api::ErrorCode;
 
-constexpr std::array lost_coordinator = {
-    ErrorCode::not_coordinator,
-    ErrorCode::coordinator_not_available,
-};
-constexpr std::array passing = {
-    ErrorCode::not_coordinator,       ErrorCode::coordinator_not_available, ErrorCode::coordinator_load_in_progress,
-    ErrorCode::rebalance_in_progress, ErrorCode::request_timed_out,         ErrorCode::unstable_offset_commit,
-    ErrorCode::network_exception,     ErrorCode::leader_not_available,      ErrorCode::throttling_quota_exceeded,
-};
-template <class Codes>
-bool has(const Codes& codes, ErrorCode code) {
-  return std::ranges::find(codes, code) != codes.end();
+// The batched and the single form of the response have the same fields.
+template <class Entry>
+ClientResult<CoordinatorNode> coordinator_of(const Entry& entry) {
+  const ErrorCode code = api::error_from_wire(entry.error_code);
+  if (code != ErrorCode::none) return std::unexpected(ClientError::of(code));
+  return CoordinatorNode{entry.node_id, {entry.host.str(), static_cast<std::uint16_t>(entry.port)}};
 }
 
 }  // namespace
 
 bool is_passing(const ClientError& error) {
-  if (error.origin == ClientError::Origin::broker) return has(passing, error.code);
-  return error.link != link::LinkError::unsupported && error.link != link::LinkError::malformed;
+  if (error.is(ErrorCode::unknown_topic_or_partition)) return false;
+  return error.is(ErrorCode::rebalance_in_progress) || is_retriable(classify(api::ApiKey::find_coordinator, error));
 }
 
 void Coordinator::heard(ErrorCode code) {
-  if (has(lost_coordinator, code)) forget();
+  if (classify(code) == ErrorAction::find_coordinator) forget();
 }
 
 void Coordinator::forget() {
@@ -44,31 +36,35 @@ void Coordinator::forget() {
 
 io::Task<Coordinator::Connected> Coordinator::connected() {
   if (channel_ != nullptr && channel_->usable()) co_return Connected(channel_);
-  const ClientResult<io::Address> address = co_await find();
-  if (!address.has_value()) co_return std::unexpected(address.error());
-  auto channel = std::make_shared<link::Channel>(cluster_->reactor(), *address, cluster_->options().channel);
-  const link::LinkResult<void> opened = co_await channel->open();
-  if (!opened.has_value()) co_return std::unexpected(ClientError::of(opened.error()));
-  forget();
-  channel_ = channel;
-  co_return Connected(std::move(channel));
+  const ClientResult<CoordinatorNode> node = co_await find_coordinator(*cluster_, kind_, key_);
+  if (!node.has_value()) co_return std::unexpected(node.error());
+  Connected opened = co_await cluster_->dedicated_channel(node->address);
+  if (!opened.has_value()) co_return opened;
+  // A concurrent caller may have connected first and have a request in flight.
+  if (channel_ == nullptr || !channel_->usable()) channel_ = std::move(*opened);
+  co_return Connected(channel_);
 }
 
-io::Task<ClientResult<io::Address>> Coordinator::find() {
-  auto channel = co_await cluster_->any_channel();
+io::Task<ClientResult<CoordinatorNode>> find_coordinator(Cluster& cluster, CoordinatedKey kind, std::string key) {
+  using Request = messages::FindCoordinatorRequest;
+  auto channel = co_await cluster.any_channel();
   if (!channel.has_value()) co_return std::unexpected(channel.error());
-  messages::FindCoordinatorRequest request;
-  request.key_type = static_cast<std::int8_t>(kind_);
-  request.coordinator_keys.emplace_back(key_);
+  const auto version =
+      (*channel)->version_of(api::ApiKey::find_coordinator, Request::lowest_version, Request::highest_version);
+  const bool batched = version.has_value() && api::find_coordinator_names_keys(*version);
+  Request request;
+  request.key_type = static_cast<std::int8_t>(kind);
+  if (batched) {
+    request.coordinator_keys.emplace_back(key);
+  } else {
+    request.key = wire::Text(key);
+  }
   const link::CallOptions options;
   auto answer = co_await link::call<messages::FindCoordinatorResponse>(*channel, std::move(request), options);
   if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  const auto& coordinators = answer->value.coordinators;
-  if (coordinators.size() != 1) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-  const ErrorCode code = api::error_from_wire(coordinators[0].error_code);
-  if (code != ErrorCode::none) co_return std::unexpected(ClientError::of(code));
-  co_return ClientResult<io::Address>(
-      io::Address{coordinators[0].host.str(), static_cast<std::uint16_t>(coordinators[0].port)});
+  if (!batched) co_return coordinator_of(answer->value);
+  if (answer->value.coordinators.size() != 1) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
+  co_return coordinator_of(answer->value.coordinators.front());
 }
 
 }  // namespace highwater::client

@@ -17,6 +17,14 @@ namespace highwater::client {
 // The numbers are those of FindCoordinator.
 enum class CoordinatedKey : std::int8_t { group = 0, transactional_id = 1 };
 
+struct CoordinatorNode {
+  NodeId id = no_node;
+  io::Address address;
+};
+
+// One FindCoordinator request to any broker.
+io::Task<ClientResult<CoordinatorNode>> find_coordinator(Cluster& cluster, CoordinatedKey kind, std::string key);
+
 class Coordinator {
  public:
   Coordinator(Cluster& cluster, CoordinatedKey kind, std::string key)
@@ -47,8 +55,6 @@ class Coordinator {
   io::Task<Connected> connected();
 
  private:
-  io::Task<ClientResult<io::Address>> find();
-
   Cluster* cluster_;
   CoordinatedKey kind_;
   std::string key_;

@@ -150,6 +150,7 @@ ErrorAction classify(ApiKey api, const ClientError& error) {
       return ErrorAction::retry;
     case link::LinkError::malformed:
     case link::LinkError::unsupported:
+    case link::LinkError::authentication:
       break;
   }
   return ErrorAction::fail;

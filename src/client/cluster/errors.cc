@@ -69,6 +69,7 @@ WriteMeaning meaning_for_producer(link::LinkError error) {
     case link::LinkError::busy:
       return {Certainty::not_written, Next::retry};
     case link::LinkError::unsupported:
+    case link::LinkError::authentication:
       return {Certainty::not_written, Next::give_up};
     case link::LinkError::disconnected:
     case link::LinkError::timed_out:

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <utility>
 
 #include "link/channel.h"
 #include "protocol/api/error_code.h"
@@ -16,8 +18,13 @@ struct ClientError {
   Origin origin = Origin::link;
   link::LinkError link = link::LinkError::disconnected;
   api::ErrorCode code = api::ErrorCode::none;
+  std::string detail = {};  // for people; often empty
 
-  static ClientError of(link::LinkError error) { return {.origin = Origin::link, .link = error}; }
+  // A failed TLS handshake or login counts as a refusal by the broker, so that nobody retries it.
+  static ClientError of(link::LinkError error, std::string text = {}) {
+    if (error != link::LinkError::authentication) return {.origin = Origin::link, .link = error};
+    return {Origin::broker, error, api::ErrorCode::sasl_authentication_failed, std::move(text)};
+  }
   static ClientError of(api::ErrorCode error) { return {.origin = Origin::broker, .code = error}; }
   bool is(api::ErrorCode error) const { return origin == Origin::broker && code == error; }
 };

@@ -9,6 +9,9 @@ namespace {
 
 using Why = WrongSetting::Why;
 
+// Well above what a producer uses, so that its metadata requests still fit on a busy connection.
+constexpr std::size_t requests_per_connection_max = 1024;
+
 }  // namespace
 
 std::string lower_case(std::string text) {
@@ -28,10 +31,30 @@ std::string SettingReader::text(std::string_view key, std::string_view otherwise
   return std::string(found == settings_.end() ? otherwise : trimmed(found->second));
 }
 
+std::string SettingReader::word(std::string_view key, std::string_view otherwise) const {
+  const std::string whole = text(key, otherwise);
+  std::string_view value = whole;
+  if (value.ends_with(';')) value = trimmed(value.substr(0, value.size() - 1));
+  if (value.size() >= 2 && value.front() == value.back() && (value.front() == '"' || value.front() == '\''))
+    value = value.substr(1, value.size() - 2);
+  return std::string(value);
+}
+
+std::vector<std::string> SettingReader::list(std::string_view key, std::string_view otherwise) const {
+  std::vector<std::string> items;
+  const std::string value = word(key, otherwise);
+  for (std::string_view rest = value; !rest.empty();) {
+    const std::size_t comma = std::min(rest.find(','), rest.size());
+    if (const std::string_view item = trimmed(rest.substr(0, comma)); !item.empty()) items.emplace_back(item);
+    rest.remove_prefix(std::min(comma + 1, rest.size()));
+  }
+  return items;
+}
+
 std::optional<std::int64_t> SettingReader::number(std::string_view key, Why none, std::int64_t lowest,
                                                   std::int64_t highest) {
   if (!has(key)) return std::nullopt;
-  const std::string value = text(key, "");
+  const std::string value = word(key, "");
   const auto number = whole_number<std::int64_t>(value);
   const bool fits = number && (none == Why::no_int64 || (*number >= INT32_MIN && *number <= INT32_MAX));
   if (fits && *number >= lowest && *number <= highest) return number;
@@ -62,7 +85,7 @@ Duration SettingReader::milliseconds(std::string_view key, std::int64_t otherwis
 }
 
 bool SettingReader::flag(std::string_view key, std::string_view otherwise) {
-  const std::string value = lower_case(text(key, otherwise));
+  const std::string value = lower_case(word(key, otherwise));
   if (value != "true" && value != "false")
     refuse({.key = std::string(key), .value = text(key, ""), .why = Why::no_flag, .choices = {}});
   return value == "true";
@@ -80,12 +103,31 @@ std::optional<io::Address> parse_server(std::string_view text) {
 }
 
 void read_channel(SettingReader& reader, link::ChannelOptions& channel) {
-  const std::string protocol = reader.text("security.protocol", "PLAINTEXT");
-  if (protocol != "PLAINTEXT")
+  const std::string protocol = reader.word("security.protocol", "PLAINTEXT");
+  if (lower_case(protocol) != "plaintext")
     reader.refuse({.key = "security.protocol", .value = protocol, .why = Why::not_built, .choices = {}});
   channel.client_id = reader.text("client.id", channel.client_id);
   channel.request_timeout = reader.milliseconds("request.timeout.ms", 30'000);
   channel.connect_timeout = reader.milliseconds("socket.connection.setup.timeout.ms", 10'000);
+  channel.in_flight_max = requests_per_connection_max;
+  if (reader.int64("connections.max.idle.ms", 0, INT64_MIN) >= 0)
+    channel.idle_max = reader.milliseconds("connections.max.idle.ms", 540'000);
+}
+
+void read_cluster(SettingReader& reader, ClusterOptions& cluster) {
+  read_channel(reader, cluster.channel);
+  cluster.metadata_age_max = reader.milliseconds("metadata.max.age.ms", 300'000);
+  cluster.reconnect_backoff_min = reader.milliseconds("reconnect.backoff.ms", 50);
+  // As in Java, reconnect.backoff.ms alone gives a constant backoff.
+  cluster.reconnect_backoff_max = reader.milliseconds(
+      "reconnect.backoff.max.ms", reader.has("reconnect.backoff.ms") ? cluster.reconnect_backoff_min.ms() : 1'000);
+  cluster.rebootstrap_after = reader.milliseconds("metadata.recovery.rebootstrap.trigger.ms", 300'000);
+  const std::string strategy = lower_case(reader.word("metadata.recovery.strategy", "rebootstrap"));
+  if (strategy == "none") {
+    cluster.rebootstrap_after.reset();
+  } else if (strategy != "rebootstrap") {
+    reader.refuse({.key = "metadata.recovery.strategy", .value = strategy, .choices = "rebootstrap, none"});
+  }
 }
 
 }  // namespace highwater::client

@@ -1,6 +1,6 @@
-// What the settings of Kafka's clients mean for ours: read here once, for programs (client/library) and for the tools
-// of the command line. Each of them has its own words for what is wrong. Kafka: CommonClientConfigs, ProducerConfig,
-// ConsumerConfig.
+// The one parser of client settings, for the library and the tools; each words the errors in its own way. Connection
+// and metadata settings are read here, the others in the producer, consumer and admin modules. setting_keys.h lists all
+// keys. Kafka: CommonClientConfigs.
 #pragma once
 
 #include <array>
@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/cluster/cluster.h"
 #include "foundation/base/properties.h"
@@ -27,13 +28,15 @@ struct WrongSetting {
     needs_all_acks,  // enable.idempotence
     too_many_in_flight,
     needs_idempotence,  // transactional.id
+    invalid,            // see `reason`
   };
   std::string key;
   std::string value;
   Why why = Why::no_choice;
   std::int64_t lowest = INT64_MIN;
   std::int64_t highest = INT64_MAX;
-  std::string choices;  // "none, gzip, snappy"
+  std::string choices = {};  // "none, gzip, snappy"
+  std::string reason = {};
 };
 
 // Takes typed values. The first one that is wrong is kept, so that a caller reads all and asks once.
@@ -44,6 +47,11 @@ class SettingReader {
   bool has(std::string_view key) const { return settings_.contains(key); }
   // Without blanks around it.
   std::string text(std::string_view key, std::string_view otherwise) const;
+  // Also without enclosing quotes and a final semicolon, for values that cannot contain them. Numbers, flags, choices
+  // and lists are read this way.
+  std::string word(std::string_view key, std::string_view otherwise) const;
+  // Comma-separated; empty items are dropped.
+  std::vector<std::string> list(std::string_view key, std::string_view otherwise = "") const;
   std::int64_t int64(std::string_view key, std::int64_t otherwise, std::int64_t lowest = 0,
                      std::int64_t highest = INT64_MAX);
   std::int32_t int32(std::string_view key, std::int32_t otherwise, std::int32_t lowest = 0,
@@ -54,7 +62,7 @@ class SettingReader {
   template <class T, std::size_t n>
   T choice(std::string_view key, const std::array<std::pair<std::string_view, T>, n>& choices,
            std::string_view otherwise) {
-    const std::string value = text(key, otherwise);
+    const std::string value = word(key, otherwise);
     std::string names;
     for (const auto& [name, meaning] : choices) {
       if (name == value) return meaning;
@@ -86,4 +94,6 @@ std::optional<io::Address> parse_server(std::string_view text);
 
 // security.protocol, client.id and the timeouts of connections and requests.
 void read_channel(SettingReader& reader, link::ChannelOptions& channel);
+// read_channel(), and the settings about metadata and reconnecting. The bootstrap list is the caller's.
+void read_cluster(SettingReader& reader, ClusterOptions& cluster);
 }  // namespace highwater::client

@@ -44,6 +44,8 @@ Error failed(link::LinkError error, std::string_view what) {
     case unsupported:
       return {.kind = Error::Kind::unsupported,
               .text = fmt::format("{}: the broker does not support this request", what)};
+    case authentication:
+      return refused(api::ErrorCode::sasl_authentication_failed, what);
     case busy:
       break;
   }
@@ -51,7 +53,10 @@ Error failed(link::LinkError error, std::string_view what) {
 }
 
 Error failed(const client::ClientError& error, std::string_view what) {
-  return error.origin == client::ClientError::Origin::broker ? refused(error.code, what) : failed(error.link, what);
+  Error result =
+      error.origin == client::ClientError::Origin::broker ? refused(error.code, what) : failed(error.link, what);
+  if (!error.detail.empty()) result.text = fmt::format("{}: {}", what, error.detail);
+  return result;
 }
 
 }  // namespace highwater::kafka

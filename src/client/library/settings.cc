@@ -2,100 +2,18 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
+#include <cstdio>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "client/cluster/setting_keys.h"
 #include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
 #include "client/producer/producer_settings.h"
-#include "foundation/base/nearest_word.h"
 
 namespace highwater::kafka {
 namespace {
-
-// All keys of Kafka's producers, consumers and admin clients, so that one file of settings serves every client.
-constexpr std::string_view known_keys[] = {
-    "acks",
-    "allow.auto.create.topics",
-    "auto.commit.interval.ms",
-    "auto.include.jmx.reporter",
-    "auto.offset.reset",
-    "batch.size",
-    "bootstrap.controllers",
-    "bootstrap.servers",
-    "buffer.memory",
-    "check.crcs",
-    "client.dns.lookup",
-    "client.id",
-    "client.rack",
-    "compression.gzip.level",
-    "compression.lz4.level",
-    "compression.type",
-    "compression.zstd.level",
-    "config.providers",
-    "connections.max.idle.ms",
-    "default.api.timeout.ms",
-    "delivery.timeout.ms",
-    "enable.auto.commit",
-    "enable.idempotence",
-    "enable.metrics.push",
-    "exclude.internal.topics",
-    "fetch.max.bytes",
-    "fetch.max.wait.ms",
-    "fetch.min.bytes",
-    "group.id",
-    "group.instance.id",
-    "group.protocol",
-    "group.remote.assignor",
-    "heartbeat.interval.ms",
-    "interceptor.classes",
-    "isolation.level",
-    "key.deserializer",
-    "key.serializer",
-    "linger.ms",
-    "max.block.ms",
-    "max.in.flight.requests.per.connection",
-    "max.partition.fetch.bytes",
-    "max.poll.interval.ms",
-    "max.poll.records",
-    "max.request.size",
-    "metadata.max.age.ms",
-    "metadata.max.idle.ms",
-    "metadata.recovery.rebootstrap.trigger.ms",
-    "metadata.recovery.strategy",
-    "metric.reporters",
-    "metrics.num.samples",
-    "metrics.recording.level",
-    "metrics.sample.window.ms",
-    "partition.assignment.strategy",
-    "partitioner.adaptive.partitioning.enable",
-    "partitioner.availability.timeout.ms",
-    "partitioner.class",
-    "partitioner.ignore.keys",
-    "receive.buffer.bytes",
-    "reconnect.backoff.max.ms",
-    "reconnect.backoff.ms",
-    "request.timeout.ms",
-    "retries",
-    "retry.backoff.max.ms",
-    "retry.backoff.ms",
-    "security.protocol",
-    "security.providers",
-    "send.buffer.bytes",
-    "session.timeout.ms",
-    "share.acknowledgement.mode",
-    "socket.connection.setup.timeout.max.ms",
-    "socket.connection.setup.timeout.ms",
-    "transaction.timeout.ms",
-    "transaction.two.phase.commit.enable",
-    "transactional.id",
-    "value.deserializer",
-    "value.serializer",
-};
-static_assert(std::ranges::is_sorted(known_keys));
 
 std::string sentence_about(const client::WrongSetting& wrong) {
   using Why = client::WrongSetting::Why;
@@ -114,6 +32,8 @@ std::string sentence_about(const client::WrongSetting& wrong) {
       return fmt::format("{} is not one of {}", told, wrong.choices);
     case Why::not_built:
       return told + " is not built yet: only PLAINTEXT is";
+    case Why::invalid:
+      return fmt::format("{}: {}", told, wrong.reason);
     case Why::needs_all_acks:
       return told + " needs acks=all";
     case Why::too_many_in_flight:
@@ -128,10 +48,11 @@ std::string sentence_about(const client::WrongSetting& wrong) {
 class Reader : public client::SettingReader {
  public:
   explicit Reader(const Config& config) : SettingReader({config.begin(), config.end()}) {
-    for (const auto& [key, value] : config) {
-      const bool secured = key.starts_with("ssl.") || key.starts_with("sasl.");  // security.protocol decides about them
-      if (!secured && !std::ranges::binary_search(known_keys, key)) refuse_unknown(key);
-    }
+    for (const auto& [key, value] : config)
+      if (const auto unknown = client::unknown_setting(key)) refuse(*unknown);
+    if (!sentence_.empty()) return;
+    for (const std::string& warning : client::setting_warnings({config.begin(), config.end()}))
+      std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
   }
 
   using SettingReader::refuse;
@@ -145,13 +66,6 @@ class Reader : public client::SettingReader {
   }
 
  private:
-  void refuse_unknown(const std::string& key) {
-    NearestWord nearest(key);
-    for (const std::string_view known : known_keys) nearest.offer(known);
-    refuse(nearest.found().empty() ? fmt::format("No client of Kafka has a setting {}", key)
-                                   : fmt::format("There is no setting {}. Did you mean {}?", key, nearest.found()));
-  }
-
   std::string sentence_;
 };
 
@@ -160,11 +74,7 @@ constexpr std::size_t busy_batch_bytes = 256 * 1024;
 client::ClusterOptions read_cluster(Reader& reader) {
   client::ClusterOptions cluster;
   const std::string servers = reader.text("bootstrap.servers", "");
-  for (std::string_view rest = servers; !rest.empty();) {
-    const std::size_t comma = std::min(rest.find(','), rest.size());
-    const std::string_view one = client::trimmed(rest.substr(0, comma));
-    rest.remove_prefix(std::min(comma + 1, rest.size()));
-    if (one.empty()) continue;
+  for (const std::string& one : reader.list("bootstrap.servers")) {
     const std::optional<io::Address> address = client::parse_server(one);
     if (address && address->port != 0) {
       cluster.bootstrap.push_back(*address);
@@ -174,7 +84,9 @@ client::ClusterOptions read_cluster(Reader& reader) {
   }
   if (cluster.bootstrap.empty()) reader.refuse("bootstrap.servers is missing: host:port of one or more brokers");
   cluster.channel.client_id.clear();
-  client::read_channel(reader, cluster.channel);
+  if (!reader.list("bootstrap.controllers").empty())
+    std::fputs("highwater client: The setting bootstrap.controllers has no effect: the library uses brokers\n", stderr);
+  client::read_cluster(reader, cluster);
   return cluster;
 }
 

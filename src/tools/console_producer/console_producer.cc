@@ -121,7 +121,7 @@ Outcome<Properties> read_properties(const Options& options) {
     if (!value) return std::unexpected(value.error());
     if (*value) {
       properties->insert_or_assign(std::string(each.key), **value);
-    } else {
+    } else if (!each.otherwise.empty()) {
       properties->try_emplace(std::string(each.key), each.otherwise);
     }
   }

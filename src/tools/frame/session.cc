@@ -99,9 +99,10 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
                                                     ? client::ClusterOptions::Creation::allowed
                                                     : client::ClusterOptions::Creation::forbidden};
   if (controllers) options.nodes = client::ClusterOptions::Nodes::controllers;
-  client::read_channel(reader, options.channel);
+  client::read_cluster(reader, options);
   const Duration call_timeout = reader.milliseconds("default.api.timeout.ms", 60'000);
   if (reader.wrong()) return not_created(wrong_setting(*reader.wrong()).error().text);
+  warn_about_settings(connection);
   Outcome<std::vector<io::Address>> servers =
       find_servers(controllers ? "bootstrap.controllers" : "bootstrap.servers", connection);
   if (!servers) return std::unexpected(servers.error());

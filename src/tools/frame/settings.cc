@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "client/cluster/setting_keys.h"
+#include "tools/frame/console.h"
+#include "tools/frame/session.h"
+
 namespace highwater::tools {
 namespace {
 
@@ -18,6 +22,8 @@ std::string reason_of(const client::WrongSetting& wrong) {
       return fmt::format("Value must be no more than {}", wrong.highest);
     case Why::no_flag:
       return "Expected value to be either true or false";
+    case Why::invalid:
+      return wrong.reason;
     case Why::no_choice:
       break;
     case Why::not_built:
@@ -52,6 +58,16 @@ std::string sentence_about(const client::WrongSetting& wrong) {
 
 std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong) {
   return thrown("org.apache.kafka.common.config.ConfigException", sentence_about(wrong));
+}
+
+void warn_about_settings(const Connection& connection) {
+  for (const std::string& warning : client::setting_warnings(connection.properties)) {
+    if (connection.audience == Connection::Audience::people) {
+      complain("{}\n", warning);
+    } else {
+      write_log(Weight::warning, warning, "highwater");
+    }
+  }
 }
 
 }  // namespace highwater::tools

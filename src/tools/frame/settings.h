@@ -8,4 +8,8 @@ namespace highwater::tools {
 
 std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong);
 
+struct Connection;
+// Prints a line on stderr for each property that is unknown or has no effect.
+void warn_about_settings(const Connection& connection);
+
 }  // namespace highwater::tools

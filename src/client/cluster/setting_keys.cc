@@ -1,0 +1,155 @@
+#include "client/cluster/setting_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "client/cluster/settings.h"
+#include "foundation/base/nearest_word.h"
+
+namespace highwater::client {
+namespace {
+
+struct SettingKey {
+  std::string_view name;
+  std::string_view no_effect = {};                // the reason; empty for a key that acts
+  std::array<std::string_view, 2> honoured = {};  // values, or simple class names, that need no warning
+};
+
+constexpr std::string_view no_java = "this client loads no Java classes";
+constexpr std::string_view no_metrics = "this client keeps no metrics";
+constexpr std::string_view raw_bytes = "keys and values are passed on as bytes";
+constexpr std::string_view uniform = "records without a key are spread evenly over the partitions that have a leader";
+
+constexpr SettingKey setting_keys[] = {
+    {"acks"},
+    {"allow.auto.create.topics"},
+    {"auto.commit.interval.ms"},
+    {"auto.include.jmx.reporter", no_metrics, {"false"}},
+    {"auto.offset.reset"},
+    {"batch.size"},
+    {"bootstrap.controllers"},
+    {"bootstrap.servers"},
+    {"buffer.memory"},
+    {"check.crcs"},
+    {"client.dns.lookup", "all addresses of a name are tried", {"use_all_dns_ips"}},
+    {"client.id"},
+    {"client.rack"},
+    {"compression.gzip.level"},
+    {"compression.lz4.level"},
+    {"compression.type"},
+    {"compression.zstd.level"},
+    {"config.providers", "placeholders are not replaced"},
+    {"connections.max.idle.ms"},
+    {"default.api.timeout.ms"},
+    {"delivery.timeout.ms"},
+    {"enable.auto.commit"},
+    {"enable.idempotence"},
+    {"enable.metrics.push", no_metrics, {"false"}},
+    {"exclude.internal.topics"},
+    {"fetch.max.bytes"},
+    {"fetch.max.wait.ms"},
+    {"fetch.min.bytes"},
+    {"group.id"},
+    {"group.instance.id"},
+    {"group.protocol"},
+    {"group.remote.assignor"},
+    {"heartbeat.interval.ms"},
+    {"interceptor.classes", no_java},
+    {"isolation.level"},
+    {"key.deserializer", raw_bytes, {"ByteArrayDeserializer", "StringDeserializer"}},
+    {"key.serializer", raw_bytes, {"ByteArraySerializer", "StringSerializer"}},
+    {"linger.ms"},
+    {"max.block.ms"},
+    {"max.in.flight.requests.per.connection"},
+    {"max.partition.fetch.bytes"},
+    {"max.poll.interval.ms"},
+    {"max.poll.records"},
+    {"max.request.size"},
+    {"metadata.max.age.ms"},
+    {"metadata.max.idle.ms", "the metadata of idle topics is kept"},
+    {"metadata.recovery.rebootstrap.trigger.ms"},
+    {"metadata.recovery.strategy"},
+    {"metric.reporters", no_metrics},
+    {"metrics.num.samples", no_metrics},
+    {"metrics.recording.level", no_metrics},
+    {"metrics.sample.window.ms", no_metrics},
+    {"partition.assignment.strategy"},
+    {"partitioner.adaptive.partitioning.enable", uniform, {"false"}},
+    {"partitioner.availability.timeout.ms", uniform, {"0"}},
+    {"partitioner.class",
+     "only the default partitioner and RoundRobinPartitioner exist",
+     {"RoundRobinPartitioner", "DefaultPartitioner"}},
+    {"partitioner.ignore.keys"},
+    {"receive.buffer.bytes", "the kernel sizes socket buffers", {"-1"}},
+    {"reconnect.backoff.max.ms"},
+    {"reconnect.backoff.ms"},
+    {"request.timeout.ms"},
+    {"retries"},
+    {"retry.backoff.max.ms"},
+    {"retry.backoff.ms"},
+    {"security.protocol"},
+    {"security.providers", no_java},
+    {"send.buffer.bytes", "the kernel sizes socket buffers", {"-1"}},
+    {"session.timeout.ms"},
+    {"share.acknowledgement.mode", "share groups are not supported"},
+    {"socket.connection.setup.timeout.max.ms", "every attempt gets socket.connection.setup.timeout.ms"},
+    {"socket.connection.setup.timeout.ms"},
+    {"transaction.timeout.ms"},
+    {"transaction.two.phase.commit.enable", "two-phase commit is not supported", {"false"}},
+    {"transactional.id"},
+    {"value.deserializer", raw_bytes, {"ByteArrayDeserializer", "StringDeserializer"}},
+    {"value.serializer", raw_bytes, {"ByteArraySerializer", "StringSerializer"}},
+};
+static_assert(std::ranges::is_sorted(setting_keys, {}, &SettingKey::name));
+
+const SettingKey* find_setting_key(std::string_view name) {
+  const SettingKey* found = std::ranges::lower_bound(setting_keys, name, {}, &SettingKey::name);
+  return found != std::end(setting_keys) && found->name == name ? found : nullptr;
+}
+
+bool is_security_key(std::string_view key) { return key.starts_with("ssl.") || key.starts_with("sasl."); }
+
+// Empty if the setting acts.
+std::string_view why_no_effect(const SettingReader& reader, std::string_view key) {
+  const std::string value = reader.word(key, "");
+  if (value.empty()) return {};
+  if (is_security_key(key)) {
+    const std::string protocol = lower_case(reader.word("security.protocol", "plaintext"));
+    return protocol.contains(key.substr(0, key.find('.'))) ? "" : "security.protocol does not use it";
+  }
+  if (key == "retries" && value == "0" &&
+      (lower_case(reader.word("enable.idempotence", "")) == "true" || !reader.text("transactional.id", "").empty()))
+    return "an idempotent producer must retry";
+  const SettingKey& known = *find_setting_key(key);
+  const std::string simple_name = value.substr(value.rfind('.') + 1);
+  return std::ranges::count(known.honoured, simple_name) > 0 ? "" : known.no_effect;
+}
+
+}  // namespace
+
+std::optional<std::string> unknown_setting(std::string_view key) {
+  if (is_security_key(key) || find_setting_key(key) != nullptr) return std::nullopt;
+  NearestWord nearest(key);
+  for (const SettingKey& known : setting_keys) nearest.offer(known.name);
+  return nearest.found().empty() ? fmt::format("No client of Kafka has a setting {}", key)
+                                 : fmt::format("There is no setting {}. Did you mean {}?", key, nearest.found());
+}
+
+std::vector<std::string> setting_warnings(const Properties& settings) {
+  const SettingReader reader(settings);
+  std::vector<std::string> warnings;
+  for (const auto& [key, value] : settings) {
+    if (const auto unknown = unknown_setting(key)) {
+      warnings.push_back(*unknown);
+    } else if (const std::string_view why = why_no_effect(reader, key); !why.empty()) {
+      warnings.push_back(fmt::format("The setting {} has no effect: {}", key, why));
+    } else if ((key.ends_with(".id") || key == "client.rack") && reader.word(key, "") != reader.text(key, "")) {
+      warnings.push_back(fmt::format("The quotes or the semicolon in {} are part of its value, as in Java", key));
+    }
+  }
+  return warnings;
+}
+
+}  // namespace highwater::client
