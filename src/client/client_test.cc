@@ -315,33 +315,28 @@ class Listener : public sim::Program {
   io::TaskGroup tasks_;
 };
 
-// Hears of a whole batch at once.
-class WholeBatch final : public OutgoingBatch {
- public:
-  explicit WholeBatch(std::vector<DeliveryReport>& told) : told_(&told) {}
-
- private:
-  void tell(const DeliveryReport& first) override { told_->push_back(first); }
-
-  std::vector<DeliveryReport>* told_;
-};
-
+// Appends to an accumulator of its own, as the library does.
 class WholeBatchWriter : public sim::Program {
  public:
   static constexpr std::int32_t batches = 60;
 
   WholeBatchWriter(sim::Process& process, std::vector<DeliveryReport>& told)
-      : cluster_(process.reactor(0), {.bootstrap = {{"broker", 9092}}}), producer_(cluster_, {}) {
-    for (std::int32_t i = 0; i < batches; ++i) {
-      auto batch = std::make_shared<WholeBatch>(told);
-      batch->created = process.reactor(0).now();
-      for (const std::string& value : {std::to_string(2 * i), std::to_string(2 * i + 1)})
-        batch->records.append({.timestamp = i, .value = records::Nullable::of(as_bytes(value))});
-      producer_.send("t", i % partitions, std::move(batch));
+      : accumulator_({.records_max = 2}, Partitioning::by_key, 1,
+                     {.now = [&process] { return process.reactor(0).now(); }}),
+        cluster_(process.reactor(0), {.bootstrap = {{"broker", 9092}}}),
+        producer_(cluster_, {}, accumulator_) {
+    accumulator_.set_partitions("t", partitions, {});
+    for (std::int32_t i = 0; i < 2 * batches; ++i) {
+      auto callback = [&told](const DeliveryReport& report) { told.push_back(report); };
+      const std::string value = std::to_string(i);
+      accumulator_.append({"t", i / 2 % partitions}, {.timestamp = i, .value = records::Nullable::of(as_bytes(value))},
+                          i % 2 == 0 ? &callback : nullptr);
     }
+    producer_.wake();
   }
 
  private:
+  RecordAccumulator accumulator_;
   Cluster cluster_;
   Producer producer_;
 };

@@ -17,6 +17,7 @@
 #include "foundation/base/slice.h"
 #include "foundation/wire/writer.h"
 #include "io/reactor.h"
+#include "link/security.h"
 #include "protocol/api/api_key.h"
 
 namespace highwater::link {
@@ -43,6 +44,7 @@ struct ChannelOptions {
   std::optional<Duration> idle_max = {};  // an unused connection is closed after this time
   // If set, counts the connections that were lost or could not be opened; close() does not count.
   std::shared_ptr<std::uint64_t> failure_count = {};
+  Security security = {};
 };
 
 // The body of an answer, after its header; the frame keeps it alive.

@@ -37,6 +37,8 @@ io::Task<Peers::Dialled> Peers::channel(io::Address address) {
   if (const auto found = channels_.find(place); found != channels_.end() && found->second->usable())
     co_return Dialled(found->second);
   auto dialled = std::make_shared<Channel>(*reactor_, std::move(address), options_);
+  // Left by callers that were cancelled while they waited.
+  std::erase_if(dialling_, [](const auto& each) { return each.second.use_count() == 1; });
   dialling_.emplace(place, dialled);
   const LinkResult<void> opened = co_await dialled->open();
   dialling_.erase({place, dialled});

@@ -100,6 +100,8 @@ Rule api_rule(ApiKey key, ErrorCode code) {
   if (is_membership_api(key)) return membership_rule(code);
   if (key == ApiKey::offset_commit || key == ApiKey::offset_fetch) return committed_offsets_rule(code);
   if (key == ApiKey::metadata && code == ErrorCode::rebootstrap_required) return ErrorAction::refresh_metadata;
+  // Automatic topic creation gives this while too few brokers are up; Java keeps waiting too.
+  if (key == ApiKey::metadata && code == ErrorCode::invalid_replication_factor) return ErrorAction::retry;
   if (code == ErrorCode::not_controller) return ErrorAction::refresh_metadata;
   // These do not go to a partition's leader, so an unknown topic or an impossible election is their final result.
   using enum ApiKey;

@@ -9,18 +9,16 @@ namespace {
 
 using api::ErrorCode;
 
-// After these nobody knows whether the batch was appended.
-constexpr std::array retried_in_doubt = {
-    ErrorCode::request_timed_out,      ErrorCode::not_enough_replicas_after_append,
-    ErrorCode::not_leader_or_follower, ErrorCode::fenced_leader_epoch,
-    ErrorCode::kafka_storage_error,    ErrorCode::network_exception,
-};
-constexpr std::array retried_unwritten = {
-    ErrorCode::leader_not_available,      ErrorCode::not_enough_replicas,     ErrorCode::unknown_topic_or_partition,
-    ErrorCode::unknown_topic_id,          ErrorCode::inconsistent_topic_id,   ErrorCode::corrupt_message,
-    ErrorCode::throttling_quota_exceeded, ErrorCode::concurrent_transactions,
-};
-constexpr std::array refused = {
+// These are returned before the append. After any other code, NOT_LEADER_OR_FOLLOWER too, the batch may be in the log.
+constexpr std::array rejected_before_append = {
+    ErrorCode::leader_not_available,
+    ErrorCode::not_enough_replicas,
+    ErrorCode::unknown_topic_or_partition,
+    ErrorCode::unknown_topic_id,
+    ErrorCode::inconsistent_topic_id,
+    ErrorCode::corrupt_message,
+    ErrorCode::throttling_quota_exceeded,
+    ErrorCode::concurrent_transactions,
     ErrorCode::message_too_large,
     ErrorCode::record_list_too_large,
     ErrorCode::invalid_record,
@@ -44,47 +42,26 @@ constexpr std::array refused = {
     ErrorCode::operation_not_attempted,
 };
 
-template <class Codes>
-bool has(const Codes& codes, ErrorCode code) {
-  return std::find(codes.begin(), codes.end(), code) != codes.end();
-}
-
 }  // namespace
 
-WriteMeaning meaning_for_producer(ErrorCode code) {
-  using Next = WriteMeaning::Next;
-  if (code == ErrorCode::none || code == ErrorCode::duplicate_sequence_number) {
-    return {Certainty::written, Next::done};
+Certainty certainty_of_write(const ClientError& error) {
+  if (error.origin == ClientError::Origin::link) {
+    using enum link::LinkError;
+    const bool unsent = error.link == unreachable || error.link == busy || error.link == unsupported;
+    return unsent ? Certainty::not_written : Certainty::unknown;
   }
-  if (has(retried_in_doubt, code)) return {Certainty::unknown, Next::retry};
-  if (has(retried_unwritten, code)) return {Certainty::not_written, Next::retry};
-  if (has(refused, code)) return {Certainty::not_written, Next::give_up};
-  return {Certainty::unknown, Next::give_up};
+  if (classify(api::ApiKey::produce, error.code) == ErrorAction::none) return Certainty::written;
+  return std::ranges::count(rejected_before_append, error.code) > 0 ? Certainty::not_written : Certainty::unknown;
 }
 
-WriteMeaning meaning_for_producer(link::LinkError error) {
-  using Next = WriteMeaning::Next;
-  switch (error) {
-    case link::LinkError::unreachable:
-    case link::LinkError::busy:
-      return {Certainty::not_written, Next::retry};
-    case link::LinkError::unsupported:
-    case link::LinkError::authentication:
-      return {Certainty::not_written, Next::give_up};
-    case link::LinkError::disconnected:
-    case link::LinkError::timed_out:
-    case link::LinkError::malformed:
-      return {Certainty::unknown, Next::retry};
-  }
-  return {Certainty::unknown, Next::give_up};
+ErrorCode code_of(const ClientError& error) {
+  if (error.origin == ClientError::Origin::broker) return error.code;
+  if (error.link == link::LinkError::unsupported) return ErrorCode::unsupported_version;
+  return error.link == link::LinkError::timed_out ? ErrorCode::request_timed_out : ErrorCode::network_exception;
 }
 
-bool asks_for_metadata(api::ErrorCode code) {
-  return code == api::ErrorCode::not_leader_or_follower || code == api::ErrorCode::unknown_topic_or_partition ||
-         code == api::ErrorCode::unknown_topic_id || code == api::ErrorCode::inconsistent_topic_id ||
-         code == api::ErrorCode::leader_not_available || code == api::ErrorCode::kafka_storage_error ||
-         code == api::ErrorCode::fenced_leader_epoch || code == api::ErrorCode::unknown_leader_epoch ||
-         code == api::ErrorCode::replica_not_available;
+bool asks_for_metadata(ErrorCode code) {
+  return code == ErrorCode::unknown_leader_epoch || classify(code) == ErrorAction::refresh_metadata;
 }
 
 }  // namespace highwater::client

@@ -67,14 +67,10 @@ enum class Certainty : std::uint8_t {
   unknown       // it may be in the log, or may still get there
 };
 
-struct WriteMeaning {
-  Certainty certainty;
-  enum class Next : std::uint8_t { done, retry, give_up } next;
-};
-
-// org.apache.kafka.common.errors.RetriableException and its subclasses decide what is tried again.
-WriteMeaning meaning_for_producer(api::ErrorCode code);
-WriteMeaning meaning_for_producer(link::LinkError error);
+// What the error of one Produce attempt says about its batch.
+Certainty certainty_of_write(const ClientError& error);
+// The broker's code, or the nearest one for a connection error.
+api::ErrorCode code_of(const ClientError& error);
 // Errors after which the client asks for metadata anew.
 bool asks_for_metadata(api::ErrorCode code);
 

@@ -17,7 +17,7 @@ Error refused(api::ErrorCode code, std::string_view what) {
                                                             : Error::Kind::refused,
           .code = api::wire_code(code),
           .text = fmt::format("{}: {} ({})", what, said, api::error_name(code)),
-          .maybe_done = client::meaning_for_producer(code).certainty == client::Certainty::unknown};
+          .maybe_done = client::certainty_of_write(client::ClientError::of(code)) == client::Certainty::unknown};
 }
 
 Error failed(link::LinkError error, std::string_view what) {

@@ -1,20 +1,60 @@
+// The public producer: the program's threads append to the accumulator of a client::Producer that runs on the loop.
+#include "client/producer/producer.h"
+
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
+#include <chrono>
+#include <condition_variable>
 #include <memory>
+#include <mutex>
 #include <shared_mutex>
 #include <utility>
 
 #include "client/library/errors.h"
-#include "client/library/gatherer.h"
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
+#include "client/library/settings.h"
 #include "io/linux/clock.h"
 
 namespace highwater::kafka {
 namespace {
 
 constexpr Milliseconds forever = Milliseconds::max();
+constexpr std::size_t headers_on_the_stack = 8;
+
+records::Nullable nullable(const std::optional<std::string_view>& text) {
+  return text ? records::Nullable::of(as_bytes(*text)) : records::Nullable::none();
+}
+
+Error delivery_error(const client::DeliveryReport& report) {
+  Error error = refused(report.code, "Sending a record");
+  if (report.status == client::DeliveryStatus::closed) {
+    error = {.kind = Error::Kind::closed, .text = "The producer was closed before the record was delivered"};
+  } else if (report.code == api::ErrorCode::none) {
+    error = {.kind = Error::Kind::timed_out,
+             .text = "The record was not delivered within delivery.timeout.ms: no broker took it"};
+  } else if (report.code == api::ErrorCode::operation_not_attempted) {
+    error.text = "The record was not sent: its transaction had failed, or was aborted";
+  } else if (report.code == api::ErrorCode::network_exception) {
+    error.kind = Error::Kind::unreachable;
+  }
+  error.maybe_done = report.certainty == client::Certainty::unknown;
+  return error;
+}
+
+struct DeliveryCallback {
+  OnDelivery done;
+
+  void operator()(const client::DeliveryReport& report) const {
+    if (report.status != client::DeliveryStatus::delivered) return done(std::unexpected(delivery_error(report)));
+    done(Delivered{.partition = report.partition, .offset = report.offset});
+  }
+};
+
+io::Task<client::ClientResult<void>> begin_on(client::Producer& producer) { co_return producer.begin_transaction(); }
 
 }  // namespace
 
@@ -22,9 +62,11 @@ class ProducerBody {
  public:
   ProducerBody(ProducerSettings settings, std::unique_ptr<Loop> loop)
       : settings_(std::move(settings)),
-        gatherer_(settings_, static_cast<std::uint64_t>(io::read_monotonic().nanoseconds)),
+        accumulator_(settings_.producer.limits, settings_.producer.partitioning,
+                     static_cast<std::uint64_t>(io::read_monotonic().nanoseconds),
+                     {.now = io::read_monotonic, .on_progress = [this] { notify_progress(); }}),
         loop_(std::move(loop)) {
-    loop_->call([this] { core_ = std::make_unique<Core>(*this); });
+    loop_->call([this] { core_ = std::make_unique<Core>(loop_->reactor(), settings_, accumulator_); });
   }
   ~ProducerBody() { close(forever); }
   ProducerBody(const ProducerBody&) = delete;
@@ -32,7 +74,7 @@ class ProducerBody {
 
   Result<void> send(const Record& record, OnDelivery done);
   Result<void> flush(Milliseconds limit);
-  std::size_t waiting() { return gatherer_.waiting(); }
+  std::size_t waiting() const { return accumulator_.incomplete_records(); }
   void close(Milliseconds limit);
   Result<void> init_transactions();
   Result<void> begin_transaction();
@@ -43,184 +85,122 @@ class ProducerBody {
  private:
   // What lives on the loop.
   struct Core {
-    explicit Core(ProducerBody& owner)
-        : body(&owner),
-          cluster(owner.loop_->reactor(), owner.settings_.cluster),
-          producer(cluster, owner.settings_.producer),
-          tasks(owner.loop_->reactor().ready()) {
-      tasks.spawn(look_for_partitions());
-    }
+    Core(io::Reactor& reactor, const ProducerSettings& settings, client::RecordAccumulator& accumulator)
+        : cluster(reactor, settings.cluster), producer(cluster, settings.producer, accumulator) {}
 
-    // Hands on what the program has gathered, now and whenever something has lingered.
-    void serve();
-    io::Task<void> serve_at(Instant moment);
-    // Waits until the topic is there; gives the number of its partitions.
-    io::Task<Result<std::int32_t>> find_topic(std::string topic);
-    io::Task<void> look_for_partitions();
-
-    ProducerBody* body;
     client::Cluster cluster;
     client::Producer producer;
-    Instant next = Instant::never();
-    io::TaskGroup tasks;  // last: its frames use all of the above
   };
 
-  // Whether a call about transactions may go on.
+  Result<void> append(const Record& record, const records::NewRecord& encoded, DeliveryCallback* callback);
   Result<void> check_transactions();
-  // `task` makes the question of the producer on the loop.
+  // Runs `task(producer)` on the loop and waits for it.
   template <class Task>
   Result<void> ask(std::string_view what, Task task);
-  Result<void> learn_topic(std::string_view topic);
-  Result<void> wait_for_memory(const Record& record);
-  void ring() {
+  Result<void> wait_for_topic(std::string_view topic);
+  Result<void> wait_for_memory(std::size_t bytes);
+  template <class Condition>
+  bool wait_for_progress(Milliseconds limit, Condition condition) {
+    constexpr Milliseconds longest = std::chrono::hours(24 * 365);  // nanoseconds must not overflow
+    std::unique_lock lock(progress_mutex_);
+    return progress_.wait_for(lock, std::min(limit, longest), condition);
+  }
+  void notify_progress() {
+    const std::lock_guard lock(progress_mutex_);
+    progress_.notify_all();
+  }
+  void wake_producer() {
     loop_->reactor().post([this] {
-      if (core_ != nullptr) core_->serve();
+      if (core_ != nullptr) core_->producer.wake();
     });
   }
 
   ProducerSettings settings_;
-  Gatherer gatherer_;
-  std::unique_ptr<Core> core_;   // only looked at on the loop, and by who holds core_used_
-  std::shared_mutex core_used_;  // shared by who asks it something, alone by who ends it
-  std::atomic<bool> ends_ = false;
+  std::mutex progress_mutex_;
+  std::condition_variable progress_;
+  client::RecordAccumulator accumulator_;
+  std::unique_ptr<Core> core_;   // read on the loop, or with core_used_ held
+  std::shared_mutex core_used_;  // shared during a call, exclusive for closing
   std::atomic<bool> in_transaction_ = false;
   std::unique_ptr<Loop> loop_;  // last: its thread uses all of the above
 };
 
-namespace {
-
-io::Task<client::ClientResult<void>> begin_on(client::Producer& producer) { co_return producer.begin_transaction(); }
-
-}  // namespace
-
-// -- On the loop
-// -------------------------------------------------------------------------------------------------------
-
-void ProducerBody::Core::serve() {
-  Instant again;
-  for (std::shared_ptr<GatheredBatch>& batch : body->gatherer_.take(cluster.reactor().now(), producer, again)) {
-    const std::string& topic = *batch->topic;
-    const std::int32_t partition = batch->partition;
-    producer.send(topic, partition, std::move(batch));
-  }
-  if (again >= next) return;
-  next = again;
-  tasks.spawn(serve_at(again));
-}
-
-io::Task<void> ProducerBody::Core::serve_at(Instant moment) {
-  co_await cluster.reactor().sleep_until(moment);
-  if (next == moment) next = Instant::never();
-  serve();
-}
-
-io::Task<Result<std::int32_t>> ProducerBody::Core::find_topic(std::string topic) {
-  const std::string what = fmt::format("Looking for topic '{}'", topic);
-  const Instant deadline = cluster.reactor().now() + body->settings_.block_max;
-  const std::vector<std::string> wanted(1, topic);
-  for (;;) {
-    const client::ClientResult<void> refreshed = co_await cluster.refresh(wanted);
-    const client::TopicFacts* const facts = cluster.topic(topic);
-    if (refreshed && facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty())
-      co_return static_cast<std::int32_t>(facts->partitions.size());
-    const api::ErrorCode code = facts == nullptr ? api::ErrorCode::none : facts->error;
-    const bool hopeless =
-        code == api::ErrorCode::invalid_topic_exception || code == api::ErrorCode::topic_authorization_failed;
-    if (cluster.reactor().now() >= deadline || hopeless || body->ends_) {
-      if (!refreshed) co_return std::unexpected(failed(refreshed.error(), what));
-      co_return std::unexpected(
-          refused(code == api::ErrorCode::none ? api::ErrorCode::leader_not_available : code, what));
-    }
-    co_await cluster.reactor().sleep_until(cluster.reactor().now() + body->settings_.producer.backoff_min);
-  }
-}
-
-// Topics grow while a producer runs.
-io::Task<void> ProducerBody::Core::look_for_partitions() {
-  for (;;) {
-    co_await cluster.reactor().sleep_until(cluster.reactor().now() + body->settings_.metadata_age_max);
-    const std::vector<std::string> topics = body->gatherer_.topics();
-    if (topics.empty()) continue;
-    const client::ClientResult<void> refreshed = co_await cluster.refresh(topics);
-    if (!refreshed) continue;
-    for (const std::string& topic : topics) {
-      const client::TopicFacts* const facts = cluster.topic(topic);
-      if (facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty())
-        body->gatherer_.set_partitions(topic, static_cast<std::int32_t>(facts->partitions.size()));
-    }
-    serve();
-  }
-}
-
-// -- On the program's threads
-// ------------------------------------------------------------------------------------------
-
 Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
-  const std::size_t bytes = record.key.value_or("").size() + record.value.value_or("").size();
-  if (bytes + records::batch_header_size > settings_.record_bytes_max)
-    return std::unexpected(Error{
-        .kind = Error::Kind::config,
-        .code = api::wire_code(api::ErrorCode::message_too_large),
-        .text = fmt::format("The record has {} bytes, and max.request.size is {}", bytes, settings_.record_bytes_max)});
   if (!settings_.producer.transactions.id.empty() && !in_transaction_)
     return error_of(Error::Kind::config, "With a transactional.id, records need a transaction: begin_transaction()");
+  std::array<records::Header, headers_on_the_stack> few;
+  std::vector<records::Header> many(record.headers.size() > few.size() ? record.headers.size() : 0);
+  const std::span<records::Header> headers(many.empty() ? few.data() : many.data(), record.headers.size());
+  for (std::size_t i = 0; i < headers.size(); ++i)
+    headers[i] = {as_bytes(record.headers[i].key), nullable(record.headers[i].value)};
   const std::int64_t timestamp = record.timestamp ? *record.timestamp : io::read_wall().ms;
-  for (;;) {
+  DeliveryCallback callback{std::move(done)};
+  return append(record, {timestamp, nullable(record.key), nullable(record.value), headers},
+                callback.done ? &callback : nullptr);
+}
+
+Result<void> ProducerBody::append(const Record& record, const records::NewRecord& encoded, DeliveryCallback* callback) {
+  using client::Appended;
+  for (bool refreshed = false;;) {
     Result<void> ready;
-    switch (gatherer_.add(record, timestamp, done)) {
-      case Gatherer::Added::quietly:
+    switch (accumulator_.append({.topic = record.topic, .partition = record.partition}, encoded, callback)) {
+      case Appended::accepted:
         return {};
-      case Gatherer::Added::for_the_loop:
-        ring();
+      case Appended::accepted_wake_producer:
+        wake_producer();
         return {};
-      case Gatherer::Added::unknown_topic:
-        ready = learn_topic(record.topic);
+      case Appended::no_partition:
+        if (refreshed || is_loop())
+          return error_of(Error::Kind::config,
+                          fmt::format("Topic '{}' has no partition {}", record.topic, record.partition.value_or(0)));
+        [[fallthrough]];  // the topic may have grown
+      case Appended::unknown_topic:
+        ready = wait_for_topic(record.topic);
+        refreshed = true;
         break;
-      case Gatherer::Added::no_memory:
-        ready = wait_for_memory(record);
+      case Appended::no_memory:
+        ready = wait_for_memory(client::serialized_size(encoded));
         break;
-      case Gatherer::Added::no_partition:
-        return error_of(Error::Kind::config,
-                        fmt::format("Topic '{}' has no partition {}", record.topic, record.partition.value_or(0)));
-      case Gatherer::Added::closed:
+      case Appended::too_large:
+        return std::unexpected(
+            Error{.kind = Error::Kind::config,
+                  .code = api::wire_code(api::ErrorCode::message_too_large),
+                  .text = fmt::format("The record has {} bytes when serialized, and max.request.size is {}",
+                                      client::serialized_size(encoded), settings_.producer.limits.record_bytes_max)});
+      case Appended::closed:
         return error_of(Error::Kind::closed, "The producer is closed");
     }
     if (!ready) return ready;
   }
 }
 
-Result<void> ProducerBody::learn_topic(std::string_view topic) {
+Result<void> ProducerBody::wait_for_topic(std::string_view topic) {
   if (is_loop())
     return error_of(Error::Kind::config,
                     fmt::format("OnDelivery may only send to topics that the producer knows: not yet to '{}'", topic));
-  const std::string name(topic);
-  const std::shared_lock lock(core_used_);
-  if (core_ == nullptr) return error_of(Error::Kind::closed, "The producer is closed");
-  const Result<std::int32_t> count = loop_->wait(core_->find_topic(name));
-  if (!count) return std::unexpected(count.error());
-  gatherer_.set_partitions(name, *count);
-  return {};
+  return ask(fmt::format("Looking for topic '{}'", topic),
+             [topic](client::Producer& producer) { return producer.wait_for_topic(std::string(topic)); });
 }
 
-Result<void> ProducerBody::wait_for_memory(const Record& record) {
-  // Never less than the record takes: else it would be refused again at once.
-  constexpr std::size_t around_record = 64, around_header = 16;
-  std::size_t bytes = record.key.value_or("").size() + record.value.value_or("").size() + around_record;
-  for (const Header& header : record.headers)
-    bytes += header.key.size() + header.value.value_or("").size() + around_header;
-  if (!is_loop() && gatherer_.wait_for_memory(bytes, settings_.block_max)) return {};
-  return error_of(
-      Error::Kind::timed_out,
-      fmt::format("buffer.memory ({} bytes) is full of records that are not delivered yet", settings_.memory_bytes));
+Result<void> ProducerBody::wait_for_memory(std::size_t bytes) {
+  const auto has_memory = [&] {
+    if (accumulator_.has_memory(bytes)) return true;
+    wake_producer();  // lingering batches are sent now
+    return false;
+  };
+  if (!is_loop() && wait_for_progress(Milliseconds(settings_.producer.block_max.ms()), has_memory)) return {};
+  return error_of(Error::Kind::timed_out,
+                  fmt::format("buffer.memory ({} bytes) is full of records that are not delivered yet",
+                              settings_.producer.limits.memory_bytes));
 }
 
 Result<void> ProducerBody::flush(Milliseconds limit) {
   if (is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: flush elsewhere");
-  const std::uint64_t flush = gatherer_.begin_flush();
-  ring();
-  if (gatherer_.wait_for_flush(flush, limit)) return {};
+  const std::uint64_t generation = accumulator_.begin_flush();
+  wake_producer();
+  if (wait_for_progress(limit, [&] { return accumulator_.is_flushed(generation); })) return {};
   return error_of(Error::Kind::timed_out,
-                  fmt::format("After {} ms, {} records are not delivered yet", limit.count(), gatherer_.waiting()));
+                  fmt::format("After {} ms, {} records are not delivered yet", limit.count(), waiting()));
 }
 
 Result<void> ProducerBody::check_transactions() {
@@ -271,11 +251,6 @@ Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
   if (const Result<void> checked = check_transactions(); !checked) return checked;
   const bool commits = end == client::Transactions::End::commit;
   if (!in_transaction_) return error_of(Error::Kind::config, "No transaction is open: begin_transaction()");
-  if (!commits) {
-    const std::shared_lock lock(core_used_);
-    if (core_ != nullptr) loop_->call([this] { core_->producer.give_up_transaction(); });
-  }
-  if (const Result<void> flushed = flush(forever); !flushed) return flushed;
   const Result<void> ended = ask(commits ? "Committing the transaction" : "Aborting the transaction",
                                  [end](client::Producer& producer) { return producer.end_transaction(end); });
   const bool was_committed =
@@ -288,22 +263,15 @@ Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
 
 void ProducerBody::close(Milliseconds limit) {
   if (is_loop()) return;
-  if (in_transaction_ && !ends_) {
+  if (in_transaction_ && !accumulator_.is_closed()) {
     [[maybe_unused]] const Result<void> aborted = end_transaction(client::Transactions::End::abort);
   }
-  gatherer_.close();
-  ends_ = true;
+  accumulator_.close();
   // What is late ends as closed.
   [[maybe_unused]] const Result<void> flushed = flush(limit);
   const std::lock_guard lock(core_used_);
-  loop_->call([this] {
-    core_.reset();
-    gatherer_.discard();
-  });
+  loop_->call([this] { core_.reset(); });
 }
-
-// -- The door
-// ----------------------------------------------------------------------------------------------------------
 
 Producer::Producer(std::unique_ptr<ProducerBody> body) : body_(std::move(body)) {}
 Producer::Producer(Producer&&) noexcept = default;

@@ -69,8 +69,6 @@ class Reader : public client::SettingReader {
   std::string sentence_;
 };
 
-constexpr std::size_t busy_batch_bytes = 256 * 1024;
-
 client::ClusterOptions read_cluster(Reader& reader) {
   client::ClusterOptions cluster;
   const std::string servers = reader.text("bootstrap.servers", "");
@@ -96,23 +94,12 @@ Result<ProducerSettings> read_producer_settings(const Config& config) {
   Reader reader(config);
   ProducerSettings settings{.cluster = read_cluster(reader)};
   client::read_producer(reader, settings.producer);
-  settings.cluster.channel.in_flight_max = settings.producer.limits.in_flight_max;
-  settings.batch_bytes = static_cast<std::size_t>(reader.int32("batch.size", 16'384));
-  // Who did not ask for a size gets larger batches where records would wait anyway.
-  settings.busy_batch_bytes = config.contains("batch.size") ? settings.batch_bytes : busy_batch_bytes;
-  settings.memory_bytes = static_cast<std::size_t>(reader.int64("buffer.memory", 32 << 20, 0, INT64_MAX / 2));
-  settings.record_bytes_max = static_cast<std::size_t>(reader.int32("max.request.size", 1 << 20));
-  settings.linger = reader.milliseconds("linger.ms", 5);
-  settings.block_max = reader.milliseconds("max.block.ms", 60'000);
-  settings.metadata_age_max = reader.milliseconds("metadata.max.age.ms", 300'000);
-  const std::string partitioner = reader.text("partitioner.class", "");
-  settings.round_robin = partitioner.ends_with("RoundRobinPartitioner");
-  if (!partitioner.empty() && !settings.round_robin)
+  const std::string partitioner = reader.word("partitioner.class", "");
+  if (!partitioner.empty() && settings.producer.partitioning != client::Partitioning::round_robin)
     reader.refuse(
         fmt::format("partitioner.class={}: this client has Kafka's own, which needs no name, and "
                     "RoundRobinPartitioner. A record may also name its partition",
                     partitioner));
-  settings.ignores_keys = reader.flag("partitioner.ignore.keys", "false");
   if (reader.flag("transaction.two.phase.commit.enable", "false"))
     reader.refuse("transaction.two.phase.commit.enable: two-phase commit is not built yet");
   if (reader.wrong()) return std::unexpected(*reader.wrong());

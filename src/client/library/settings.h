@@ -17,15 +17,6 @@ namespace highwater::kafka {
 struct ProducerSettings {
   client::ClusterOptions cluster;
   client::ProducerOptions producer;
-  std::size_t batch_bytes = 16'384;
-  std::size_t busy_batch_bytes = 16'384;  // of a partition whose earlier batches are still under way
-  std::size_t memory_bytes = 32 << 20;
-  std::size_t record_bytes_max = 1 << 20;
-  Duration linger;
-  Duration block_max;
-  Duration metadata_age_max;
-  bool round_robin = false;
-  bool ignores_keys = false;
 };
 Result<ProducerSettings> read_producer_settings(const Config& config);
 

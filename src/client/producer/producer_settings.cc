@@ -8,6 +8,7 @@ namespace {
 using Why = WrongSetting::Why;
 
 constexpr std::size_t in_flight_with_sequences = 5;
+constexpr std::size_t busy_batch_bytes = 256 * 1024;
 
 constexpr std::array<std::pair<std::string_view, records::Codec>, 5> codecs = {{{"none", records::Codec::none},
                                                                                 {"gzip", records::Codec::gzip},
@@ -17,11 +18,29 @@ constexpr std::array<std::pair<std::string_view, records::Codec>, 5> codecs = {{
 constexpr std::array<std::pair<std::string_view, std::int16_t>, 4> acks = {
     {{"all", -1}, {"-1", -1}, {"0", 0}, {"1", 1}}};
 
+void read_batching(SettingReader& reader, ProducerOptions& producer) {
+  BatchLimits& limits = producer.limits;
+  limits.bytes_max = static_cast<std::size_t>(reader.int32("batch.size", 16'384));
+  limits.linger = reader.milliseconds("linger.ms", 5);
+  limits.memory_bytes = static_cast<std::size_t>(reader.int64("buffer.memory", 32 << 20, 0, INT64_MAX / 2));
+  limits.record_bytes_max = static_cast<std::size_t>(reader.int32("max.request.size", 1 << 20));
+  // Batches and requests grow under load unless their size is set.
+  if (!reader.has("batch.size")) limits.busy_bytes_max = busy_batch_bytes;
+  if (reader.has("max.request.size")) producer.request_bytes_max = limits.record_bytes_max;
+  if (reader.flag("partitioner.ignore.keys", "false")) producer.partitioning = Partitioning::sticky;
+  if (reader.word("partitioner.class", "").ends_with("RoundRobinPartitioner"))
+    producer.partitioning = Partitioning::round_robin;
+}
+
 }  // namespace
 
 void read_producer(SettingReader& reader, ProducerOptions& producer) {
   producer.acks = reader.choice("acks", acks, "all");
-  const bool idempotent = reader.flag("enable.idempotence", producer.acks == -1 ? "true" : "false");
+  producer.transactions.id = reader.text("transactional.id", "");
+  producer.retries = reader.int32("retries", INT32_MAX);
+  const bool allows_idempotence = producer.acks == -1 && (producer.retries > 0 || !producer.transactions.id.empty());
+  const bool idempotent = reader.flag("enable.idempotence", allows_idempotence ? "true" : "false");
+  if (idempotent && producer.retries == 0) producer.retries = INT32_MAX;  // setting_warnings() reports it
   if (idempotent && producer.acks != -1)
     reader.refuse({.key = "enable.idempotence", .value = "true", .why = Why::needs_all_acks, .choices = {}});
   producer.idempotence = idempotent && producer.acks == -1 ? Idempotence::on : Idempotence::off;
@@ -32,9 +51,8 @@ void read_producer(SettingReader& reader, ProducerOptions& producer) {
                    .value = std::to_string(in_flight),
                    .why = Why::too_many_in_flight,
                    .choices = {}});
-  producer.transactions.id = reader.text("transactional.id", "");
   producer.transactions.timeout_ms = reader.int32("transaction.timeout.ms", 60'000);
-  producer.transactions.patience = reader.milliseconds("max.block.ms", 60'000);
+  producer.block_max = producer.transactions.patience = reader.milliseconds("max.block.ms", 60'000);
   producer.transactions.backoff = reader.milliseconds("retry.backoff.ms", 100);
   if (!producer.transactions.id.empty() && !idempotent)
     reader.refuse(
@@ -47,6 +65,7 @@ void read_producer(SettingReader& reader, ProducerOptions& producer) {
   producer.request_timeout_ms = reader.int32("request.timeout.ms", 30'000);
   producer.backoff_min = reader.milliseconds("retry.backoff.ms", 100);
   producer.backoff_max = std::max(reader.milliseconds("retry.backoff.max.ms", 1'000), producer.backoff_min);
+  read_batching(reader, producer);
 }
 
 }  // namespace highwater::client

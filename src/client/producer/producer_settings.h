@@ -6,7 +6,6 @@
 
 namespace highwater::client {
 
-// How records are acknowledged, pressed and tried again; not how they are gathered.
 void read_producer(SettingReader& reader, ProducerOptions& producer);
 
 }  // namespace highwater::client

@@ -26,21 +26,6 @@ constexpr std::int16_t add_partitions_highest = 3;
 constexpr std::int16_t offset_commit_before_joining = 4;
 constexpr std::int16_t end_before_new_epochs = 4;
 
-bool is_passing_for_now(const ClientError& error) {
-  const bool of_broker = error.origin == ClientError::Origin::broker;
-  return is_passing(error) || (of_broker && (error.code == ErrorCode::concurrent_transactions ||
-                                             error.code == ErrorCode::unknown_topic_or_partition));
-}
-
-bool is_fence(const ClientError& error) {
-  return error.origin == ClientError::Origin::broker &&
-         (error.code == ErrorCode::producer_fenced || error.code == ErrorCode::invalid_producer_epoch);
-}
-
-bool is(const ClientError& error, ErrorCode code) {
-  return error.origin == ClientError::Origin::broker && error.code == code;
-}
-
 std::unexpected<ClientError> refused(ErrorCode code) { return std::unexpected(ClientError::of(code)); }
 
 }  // namespace
@@ -51,42 +36,47 @@ Transactions::Transactions(Cluster& cluster, TransactionOptions options)
       coordinator_(cluster, CoordinatedKey::transactional_id, options_.id) {}
 
 ErrorCode Transactions::refusal() const {
-  if (state_ == State::fenced) return ErrorCode::producer_fenced;
+  if (state_ == State::fatal) return failure_;
   return state_ == State::failed ? ErrorCode::operation_not_attempted : ErrorCode::invalid_txn_state;
 }
 
 template <class Response, class Request, class CodeOf>
 io::Task<ClientResult<Response>> Transactions::ask(Coordinator& coordinator, Request request, link::CallOptions options,
-                                                   CodeOf code_of) {
+                                                   CodeOf read_code) {
   const Instant deadline = cluster_->reactor().now() + options_.patience;
   for (;;) {
     Request copy = request;
     auto answer = co_await coordinator.template ask<Response>(std::move(copy), options);
     ClientError error;
     if (answer.has_value()) {
-      const ErrorCode code = code_of(answer->value);
+      const ErrorCode code = read_code(answer->value);
       if (code == ErrorCode::none) {
         // Only its numbers are looked at afterwards: texts lie in the frame, which ends here.
         Response response = std::move(answer->value);
         co_return ClientResult<Response>(std::move(response));
       }
-      coordinator.heard(code);
       error = ClientError::of(code);
     } else {
       error = answer.error();
     }
-    if (!is_passing_for_now(error) || cluster_->reactor().now() >= deadline) co_return std::unexpected(error);
+    const ErrorAction action = classify(static_cast<api::ApiKey>(Request::message_key), error);
+    if (action == ErrorAction::find_coordinator) coordinator.forget();
+    if (!is_retriable(action) || cluster_->reactor().now() >= deadline) co_return std::unexpected(error);
     co_await cluster_->reactor().sleep_until(cluster_->reactor().now() + options_.backoff);
   }
 }
 
-ClientError Transactions::note(const ClientError& error) {
-  if (is_fence(error)) {
-    state_ = State::fenced;
-    return ClientError::of(ErrorCode::producer_fenced);
+ClientError Transactions::note_error(api::ApiKey api, const ClientError& error) {
+  if (classify(api, error) != ErrorAction::fatal) {
+    fail(code_of(error));
+    return error;
   }
-  fail(error.origin == ClientError::Origin::broker ? error.code : ErrorCode::network_exception);
-  return error;
+  // Coordinators before KIP-588 report fencing as INVALID_PRODUCER_EPOCH.
+  ClientError reported =
+      error.is(ErrorCode::invalid_producer_epoch) ? ClientError::of(ErrorCode::producer_fenced) : error;
+  state_ = State::fatal;
+  failure_ = reported.code;
+  return reported;
 }
 
 void Transactions::fail(ErrorCode why) {
@@ -102,11 +92,11 @@ io::Task<ClientResult<void>> Transactions::identify(ProducerIdentity before) {
   request.producer_id = before.id;
   request.producer_epoch = before.epoch;
   const link::CallOptions options;
-  const auto code_of = [](const messages::InitProducerIdResponse& told) {
-    return api::error_from_wire(told.error_code);
+  const auto read_code = [](const messages::InitProducerIdResponse& response) {
+    return api::error_from_wire(response.error_code);
   };
-  auto answer = co_await ask<messages::InitProducerIdResponse>(coordinator_, std::move(request), options, code_of);
-  if (!answer.has_value()) co_return std::unexpected(note(answer.error()));
+  auto answer = co_await ask<messages::InitProducerIdResponse>(coordinator_, std::move(request), options, read_code);
+  if (!answer.has_value()) co_return std::unexpected(note_error(api::ApiKey::init_producer_id, answer.error()));
   identity_ = {answer->producer_id, answer->producer_epoch};
   co_return ClientResult<void>{};
 }
@@ -126,7 +116,7 @@ io::Task<ClientResult<void>> Transactions::take_over() {
 }
 
 ClientResult<void> Transactions::begin() {
-  if (state_ == State::fenced) return refused(ErrorCode::producer_fenced);
+  if (state_ == State::fatal) return refused(failure_);
   if (state_ != State::ready) return refused(ErrorCode::invalid_txn_state);
   state_ = State::open;
   failure_ = ErrorCode::none;
@@ -148,9 +138,9 @@ io::Task<ClientResult<void>> Transactions::add(GroupPartitions partitions) {
   is_begun_ = true;
   const link::CallOptions options{.highest_version = add_partitions_highest};
   // One that cannot be added keeps the others from it, which then have OPERATION_NOT_ATTEMPTED.
-  const auto code_of = [](const messages::AddPartitionsToTxnResponse& told) {
+  const auto read_code = [](const messages::AddPartitionsToTxnResponse& response) {
     ErrorCode worst = ErrorCode::none;
-    for (const auto& topic : told.results_by_topic_v3_and_below)
+    for (const auto& topic : response.results_by_topic_v3_and_below)
       for (const auto& partition : topic.results_by_partition) {
         const ErrorCode code = api::error_from_wire(partition.partition_error_code);
         if (code != ErrorCode::none && (worst == ErrorCode::none || worst == ErrorCode::operation_not_attempted))
@@ -158,8 +148,9 @@ io::Task<ClientResult<void>> Transactions::add(GroupPartitions partitions) {
       }
     return worst;
   };
-  auto answer = co_await ask<messages::AddPartitionsToTxnResponse>(coordinator_, std::move(request), options, code_of);
-  if (!answer.has_value()) co_return std::unexpected(note(answer.error()));
+  auto answer =
+      co_await ask<messages::AddPartitionsToTxnResponse>(coordinator_, std::move(request), options, read_code);
+  if (!answer.has_value()) co_return std::unexpected(note_error(api::ApiKey::add_partitions_to_txn, answer.error()));
   partitions_.insert(partitions.begin(), partitions.end());
   co_return ClientResult<void>{};
 }
@@ -176,11 +167,11 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
     request.producer_epoch = identity_.epoch;
     request.group_id = wire::Text(group);
     const link::CallOptions options;
-    const auto code_of = [](const messages::AddOffsetsToTxnResponse& told) {
-      return api::error_from_wire(told.error_code);
+    const auto read_code = [](const messages::AddOffsetsToTxnResponse& response) {
+      return api::error_from_wire(response.error_code);
     };
-    auto added = co_await ask<messages::AddOffsetsToTxnResponse>(coordinator_, std::move(request), options, code_of);
-    if (!added.has_value()) co_return std::unexpected(note(added.error()));
+    auto added = co_await ask<messages::AddOffsetsToTxnResponse>(coordinator_, std::move(request), options, read_code);
+    if (!added.has_value()) co_return std::unexpected(note_error(api::ApiKey::add_offsets_to_txn, added.error()));
   }
   messages::TxnOffsetCommitRequest request;
   request.transactional_id = wire::Text(options_.id);
@@ -195,26 +186,27 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
       request.topics.push_back({.name = wire::Text(partition.topic), .partitions = {}});
     request.topics.back().partitions.push_back({.partition_index = partition.index,
                                                 .committed_offset = offset.offset,
+                                                .committed_leader_epoch = offset.leader_epoch,
                                                 .committed_metadata = wire::Text(offset.metadata)});
   }
   if (group_ == nullptr || group_->key() != group)
     group_ = std::make_unique<Coordinator>(*cluster_, CoordinatedKey::group, group);
   link::CallOptions options;
   if (!joins_) options.highest_version = offset_commit_before_joining;
-  const auto code_of = [](const messages::TxnOffsetCommitResponse& told) {
-    for (const auto& topic : told.topics)
+  const auto read_code = [](const messages::TxnOffsetCommitResponse& response) {
+    for (const auto& topic : response.topics)
       for (const auto& partition : topic.partitions)
         if (partition.error_code != 0) return api::error_from_wire(partition.error_code);
     return ErrorCode::none;
   };
-  auto answer = co_await ask<messages::TxnOffsetCommitResponse>(*group_, std::move(request), options, code_of);
-  if (!answer.has_value()) co_return std::unexpected(note(answer.error()));
+  auto answer = co_await ask<messages::TxnOffsetCommitResponse>(*group_, std::move(request), options, read_code);
+  if (!answer.has_value()) co_return std::unexpected(note_error(api::ApiKey::txn_offset_commit, answer.error()));
   co_return ClientResult<void>{};
 }
 
 io::Task<ClientResult<void>> Transactions::end(End end) {
   const bool commits = end == End::commit;
-  if (state_ == State::fenced) co_return refused(ErrorCode::producer_fenced);
+  if (state_ == State::fatal) co_return refused(failure_);
   if (state_ != State::open && state_ != State::failed) co_return refused(ErrorCode::invalid_txn_state);
   if (commits && state_ == State::failed) co_return refused(failure_);
   bool needs_epoch = state_ == State::failed && !joins_ && is_begun_;
@@ -227,20 +219,21 @@ io::Task<ClientResult<void>> Transactions::end(End end) {
     request.committed = commits;
     link::CallOptions options;
     if (!joins_) options.highest_version = end_before_new_epochs;
-    const auto code_of = [](const messages::EndTxnResponse& told) { return api::error_from_wire(told.error_code); };
-    auto answer = co_await ask<messages::EndTxnResponse>(coordinator_, std::move(request), options, code_of);
+    const auto read_code = [](const messages::EndTxnResponse& response) {
+      return api::error_from_wire(response.error_code);
+    };
+    auto answer = co_await ask<messages::EndTxnResponse>(coordinator_, std::move(request), options, read_code);
     if (!answer.has_value()) {
       const ClientError& error = answer.error();
-      // Nothing was begun, or a commit went through of which nobody told us, or the coordinator has forgotten the id.
-      const bool is_over = is(error, ErrorCode::invalid_txn_state) ||
-                           is(error, ErrorCode::invalid_producer_id_mapping) ||
-                           is(error, ErrorCode::unknown_producer_id);
+      // Nothing was begun, or a commit went through whose response was lost, or the coordinator has forgotten the id.
+      const bool is_over = error.is(ErrorCode::invalid_txn_state) || error.is(ErrorCode::invalid_producer_id_mapping) ||
+                           error.is(ErrorCode::unknown_producer_id);
       if (commits && error.origin == ClientError::Origin::link) may_be_committed_ = true;
-      const bool keeps_open = commits && is_passing_for_now(error);  // it may be tried again
+      const bool keeps_open = commits && is_retriable(classify(api::ApiKey::end_txn, error));  // it may be tried again
       if (keeps_open) co_return std::unexpected(error);
-      if (commits || !is_over) co_return std::unexpected(note(error));
+      if (commits || !is_over) co_return std::unexpected(note_error(api::ApiKey::end_txn, error));
       needs_epoch = true;
-      was_committed = may_be_committed_ && is(error, ErrorCode::invalid_txn_state);
+      was_committed = may_be_committed_ && error.is(ErrorCode::invalid_txn_state);
     } else if (joins_) {
       identity_ = {answer->producer_id, answer->producer_epoch};
     }

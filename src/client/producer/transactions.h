@@ -1,11 +1,11 @@
-// The transactions of one producer: who it is for the coordinator of its transactional id, which partitions the open
-// transaction has, and how it ends. The producer that owns it writes the records. Each question is asked again until
-// something final comes, or its patience is over. Kafka: TransactionManager; KIP-98, 360, 447, 890.
+// The transactions of one producer: its identity at the coordinator, the partitions of the open transaction, and its
+// end. Each request is retried until it has a final result or `patience` has passed. Kafka: TransactionManager; KIP-98,
+// 360, 447, 890.
 //
 //   take_over() ... begin() ... end() ... begin() ...
 //
-// Wrong order is INVALID_TXN_STATE. A transaction that lost a record can only be aborted. Who was fenced is so for
-// ever.
+// Calls out of order return INVALID_TXN_STATE. A transaction that lost a record can only be aborted. After a fatal
+// error, such as PRODUCER_FENCED, every call returns that error.
 #pragma once
 
 #include <cstdint>
@@ -51,20 +51,21 @@ class Transactions {
   void note_written() { is_begun_ = true; }
   // A record was not written, or nobody knows.
   void fail(api::ErrorCode why);
+  // Fails the transaction or, if the error is fatal, the producer. Returns the error to report.
+  ClientError note_error(api::ApiKey api, const ClientError& error);
   // Afterwards the identity may be another one. The answer to an abort is INVALID_TXN_STATE where the transaction had
   // been committed before, by a request of which the answer was lost.
   enum class End : std::uint8_t { commit, abort };
   io::Task<ClientResult<void>> end(End end);
 
  private:
-  enum class State : std::uint8_t { nobody, ready, open, failed, fenced };
+  enum class State : std::uint8_t { nobody, ready, open, failed, fatal };
 
   template <class Response, class Request, class CodeOf>
   io::Task<ClientResult<Response>> ask(Coordinator& coordinator, Request request, link::CallOptions options,
-                                       CodeOf code_of);
+                                       CodeOf read_code);
   // A new epoch; without an id of its own before, a new life.
   io::Task<ClientResult<void>> identify(ProducerIdentity before);
-  ClientError note(const ClientError& error);
 
   Cluster* cluster_;
   TransactionOptions options_;

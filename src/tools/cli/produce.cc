@@ -32,33 +32,43 @@ class Writer final : private Outbox::Listener {
  public:
   Writer(Session& session, std::string topic, std::optional<std::string> separator, const ProducerSettings& settings)
       : separator_(std::move(separator)),
+        uncommitted_(!settings.transactions.id.empty()),
         input_(session.reactor()),
         progress_(session.reactor(), "written", STDIN_FILENO),
         outbox_(session, std::move(topic), settings, *this) {}
 
+  // With a transactional.id the whole input is one transaction.
   io::Task<bool> run() {
+    const Outcome<void> begun = co_await outbox_.need_transaction();
+    if (!begun) refusal_ = begun.error();
     for (bool ended = false; !ended && !refusal_;) {
       const std::string chunk = co_await input_.next();
       ended = chunk.empty();
       if (ended) lines_.end();
       lines_.add(chunk);
       std::string line;
-      while (!refusal_ && lines_.next(line)) co_await outbox_.send(message_of(line), Outbox::Partition::chosen);
+      while (!refusal_ && lines_.next(line)) co_await outbox_.send(message_of(line));
       progress_.tell(written_);
       if (lines_.waiting() > line_bytes_max) refusal_ = terse("A line is longer than 256 MiB.").error();
     }
     co_await outbox_.drain();
-    progress_.end();
-    co_return true;
+    if (!refusal_) {
+      const Outcome<void> committed = co_await outbox_.commit();
+      if (!committed) refusal_ = committed.error();
+      uncommitted_ = uncommitted_ && !committed;
+    }
+    const bool finished = co_await finish();
+    co_return finished;
   }
-  // What was read before ^C is still sent.
+  // What was read before ^C is still sent, unless it belongs to a transaction.
   io::Task<bool> finish() {
+    co_await outbox_.abort();
     co_await outbox_.drain();
     progress_.end();
     co_return true;
   }
 
-  std::uint64_t written() const { return written_; }
+  std::uint64_t written() const { return uncommitted_ ? 0 : written_; }
   const std::optional<Refusal>& refusal() const { return refusal_; }
 
  private:
@@ -82,6 +92,7 @@ class Writer final : private Outbox::Listener {
   }
 
   std::optional<std::string> separator_;
+  bool uncommitted_;
   StandardInput input_;
   LineSplitter lines_;
   Progress progress_;
@@ -103,6 +114,9 @@ Outcome<void> find_topic(Session& session, const std::string& topic) {
       return terse(
           fmt::format("No topic can be called '{}': up to 249 letters, digits, '.', '_' and '-' can", shown(topic)));
     if (facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty()) break;
+    if (facts != nullptr && client::classify(api::ApiKey::metadata, facts->error) == client::ErrorAction::fail)
+      return terse(fmt::format("Topic '{}': {} ({})", shown(topic), api::error_text(facts->error),
+                               api::error_name(facts->error)));
     if (!attempts.again()) return unknown_name("topic", topic, names_of(*catalog));
   }
   complain("Made topic '{}'.{}\n", shown(topic), nearest_name(topic, names_of(*catalog)));

@@ -28,14 +28,14 @@ constexpr std::array rules = {
     OptionRule{"compression-codec", Takes::text_or_nothing, "codec",
                "none, gzip (without a value), snappy, lz4 or zstd."},
     OptionRule{"batch-size", Takes::integer, "bytes", "Bytes of a batch (16384)."},
-    OptionRule{"message-send-max-retries", Takes::integer, "number", "Accepted; delivery.timeout.ms ends the retries."},
+    OptionRule{"message-send-max-retries", Takes::integer, "number", "Retries of a batch (until delivery.timeout.ms)."},
     OptionRule{"retry-backoff-ms", Takes::long_integer, "ms", "The pause before a retry (100)."},
     OptionRule{"timeout", Takes::long_integer, "ms", "How long a batch may wait for more messages (1000)."},
     OptionRule{"request-required-acks", Takes::text, "acks", "0, 1 or -1: who must have a message (-1: all in sync)."},
     OptionRule{"request-timeout-ms", Takes::integer, "ms", "How long a broker may take to answer (1500)."},
-    OptionRule{"metadata-expiry-ms", Takes::long_integer, "ms", "Accepted: leaders are looked up when they change."},
+    OptionRule{"metadata-expiry-ms", Takes::long_integer, "ms", "The interval between metadata refreshes (300000)."},
     OptionRule{"max-block-ms", Takes::long_integer, "ms", "How long to wait for the topic (60000)."},
-    OptionRule{"max-memory-bytes", Takes::long_integer, "bytes", "Accepted: 50000 messages wait at most."},
+    OptionRule{"max-memory-bytes", Takes::long_integer, "bytes", "Memory for undelivered messages (33554432)."},
     OptionRule{"max-partition-memory-bytes", Takes::integer, "bytes", "The former name of --batch-size."},
     OptionRule{"line-reader", Takes::text, "class", "org.apache.kafka.tools.LineMessageReader, the only one here."},
     OptionRule{"socket-buffer-size", Takes::integer, "bytes", "Accepted: the system chooses."},
@@ -60,12 +60,16 @@ struct Mapping {
   std::string_view key;
   std::string_view otherwise;
 };
-constexpr std::array<Mapping, 6> mappings = {{{"timeout", "linger.ms", "1000"},
-                                              {"request-required-acks", "acks", "-1"},
-                                              {"request-timeout-ms", "request.timeout.ms", "1500"},
-                                              {"retry-backoff-ms", "retry.backoff.ms", "100"},
-                                              {"batch-size", "batch.size", "16384"},
-                                              {"max-block-ms", "max.block.ms", "60000"}}};
+constexpr std::array<Mapping, 10> mappings = {{{"timeout", "linger.ms", "1000"},
+                                               {"request-required-acks", "acks", "-1"},
+                                               {"request-timeout-ms", "request.timeout.ms", "1500"},
+                                               {"retry-backoff-ms", "retry.backoff.ms", "100"},
+                                               {"batch-size", "batch.size", "16384"},
+                                               {"max-block-ms", "max.block.ms", "60000"},
+                                               {"message-send-max-retries", "retries", ""},
+                                               {"metadata-expiry-ms", "metadata.max.age.ms", ""},
+                                               {"max-memory-bytes", "buffer.memory", ""},
+                                               {"socket-buffer-size", "send.buffer.bytes", ""}}};
 
 // Which of two names of one option was used.
 std::string_view used(const Options& options, std::string_view name, std::string_view former) {
@@ -113,9 +117,8 @@ Outcome<Properties> read_properties(const Options& options) {
     properties->insert_or_assign(key, value);
   properties->try_emplace("client.id", "console-producer");
   const std::vector<std::string> codec = options.values("compression-codec");
-  (*properties)["compression.type"] = !options.has("compression-codec")        ? "none"
-                                      : codec.empty() || codec.front().empty() ? "gzip"
-                                                                               : codec.front();
+  if (options.has("compression-codec"))
+    (*properties)["compression.type"] = codec.empty() || codec.front().empty() ? "gzip" : codec.front();
   for (const Mapping& each : mappings) {
     const auto value = options.text(each.option);
     if (!value) return std::unexpected(value.error());
@@ -205,7 +208,7 @@ class Copier final : private Outbox::Listener {
       refusal_ = message.error();
       co_return;
     }
-    co_await outbox_.send(std::move(*message), Outbox::Partition::chosen);
+    co_await outbox_.send(std::move(*message));
     if (one_by_one_) co_await outbox_.drain();
   }
 

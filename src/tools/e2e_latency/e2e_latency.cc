@@ -155,7 +155,7 @@ class Measurement final : private Outbox::Listener {
     for (std::int32_t number = 0; number < plan_.records; ++number) {
       const client::Message message = next_message();
       const Instant begun = reactor_->now();
-      co_await outbox_.send(message, Outbox::Partition::chosen);
+      co_await outbox_.send(message);
       co_await outbox_.drain();
       if (!delivered_) co_return std::unexpected(in_execution(delivered_.error()));
       const Outcome<void> received = co_await receive(message);

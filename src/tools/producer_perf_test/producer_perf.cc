@@ -165,7 +165,7 @@ class Load final : private Outbox::Listener {
       if (!ready) break;
       client::Message message;
       message.value = payload(number);
-      co_await outbox_.send(std::move(message), Outbox::Partition::chosen);
+      co_await outbox_.send(std::move(message));
       ready = co_await outbox_.commit_after(plan_.transaction.value_or(transaction_duration));
       co_await pace.wait();
     }
@@ -215,7 +215,7 @@ Outcome<int> run_load(const Arguments& arguments) {
       .servers = plan->properties["bootstrap.servers"], .properties = plan->properties, .creates_topics = true};
   const auto session = Session::open(connection);
   if (!session) return std::unexpected(session.error());
-  std::string& transactional_id = plan->settings.options.transactions.id;
+  std::string& transactional_id = plan->settings.transactions.id;
   Random& random = (*session)->reactor().random();
   if (plan->transaction && transactional_id.empty())
     transactional_id = "performance-producer-" + Uuid::from_halves(random.next(), random.next()).to_text();

@@ -8,30 +8,24 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::size_t waiting_max = 50'000;
-constexpr std::size_t waiting_bytes_max = 32 << 20;  // as buffer.memory
 constexpr std::size_t bytes_between_turns = 64 * 1024;
 
-std::size_t size_of(const std::optional<std::string>& bytes) {
-  std::size_t size = 1;
-  for (std::size_t left = (bytes ? bytes->size() : 0) >> 6; left > 0; left >>= 7) ++size;  // a zig-zag varint
-  return size + (bytes ? bytes->size() : 0);
+Refusal refusal_by(const client::ClientError& error) {
+  return error.detail.empty() ? refused_by_broker(client::code_of(error)) : refused_by_broker(error.code, error.detail);
 }
 
-// What a batch of this message alone takes at most, as Kafka's producer reckons it. Kafka:
-// DefaultRecordBatch.estimateBatchSizeUpperBound.
-std::size_t batch_size_max(const client::Message& message) {
-  constexpr std::size_t around = 61 + 21 + 1;  // the batch, the record, the count of its headers
-  std::size_t size = around + size_of(message.key) + size_of(message.value);
-  for (const client::MessageHeader& header : message.headers) size += size_of(header.key) + size_of(header.value);
-  return size;
-}
-
-Refusal not_delivered(const client::DeliveryReport& report, const std::string& topic, const ProducerSettings& settings,
-                      std::int32_t partition) {
+Refusal not_delivered(const client::DeliveryReport& report, const Outbox::Sent& sent, const std::string& topic,
+                      const ProducerSettings& settings) {
+  if (sent.serialized_bytes > settings.limits.record_bytes_max)
+    return refused_by_broker(
+        report.code,
+        fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
+                    "max.request.size configuration.",
+                    sent.serialized_bytes, settings.limits.record_bytes_max));
   if (report.code != api::ErrorCode::none) return refused_by_broker(report.code);
   return {.type = "org.apache.kafka.common.errors.TimeoutException",
-          .text = fmt::format("Expiring record(s) for {}-{}:{} ms has passed since batch creation", topic, partition,
-                              settings.options.delivery_timeout.ms()),
+          .text = fmt::format("Expiring record(s) for {}-{}:{} ms has passed since batch creation", topic,
+                              report.partition, settings.delivery_timeout.ms()),
           .cause = {},
           .suppressed = {}};
 }
@@ -42,64 +36,56 @@ Outbox::Outbox(Session& session, std::string topic, const ProducerSettings& sett
     : session_(&session),
       cluster_(&session.cluster()),
       topic_(std::move(topic)),
-      settings_(settings),
       listener_(&listener),
-      sticky_(settings.options.limits.bytes_max),
-      producer_(session.cluster(), settings.options) {}
+      producer_(session.cluster(), settings) {}
 
 io::Task<Outcome<void>> Outbox::find_topic() {
-  const Instant deadline = cluster_->reactor().now() + settings_.block_max;
-  for (;;) {
-    const std::vector<std::string> wanted(1, topic_);
-    const client::ClientResult<void> refreshed = co_await cluster_->refresh(wanted);
-    if (!refreshed) session_->tell_trouble(no_node, refreshed.error().link);
-    const client::TopicFacts* facts = cluster_->topic(topic_);
-    if (facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty()) {
-      partitions_ = static_cast<std::int32_t>(facts->partitions.size());
-      co_return Outcome<void>{};
-    }
-    if (facts != nullptr && facts->error == api::ErrorCode::invalid_topic_exception)
-      co_return std::unexpected(refused_by_broker(facts->error, fmt::format("Invalid topics: [{}]", topic_)));
-    if (cluster_->reactor().now() >= deadline)
-      co_return thrown("org.apache.kafka.common.errors.TimeoutException",
-                       fmt::format("Topic {} not present in metadata after {} ms.", topic_, settings_.block_max.ms()));
-    co_await cluster_->reactor().sleep_until(cluster_->reactor().now() + settings_.options.backoff_min);
-  }
+  const client::Producer::ErrorObserver warn = [this](const client::ClientError& error) {
+    if (error.origin == client::ClientError::Origin::link) session_->tell_trouble(no_node, error.link);
+  };
+  const client::ClientResult<void> found = co_await producer_.wait_for_topic(topic_, warn);
+  topic_known_ = found.has_value();
+  if (found) co_return Outcome<void>{};
+  const client::ClientError& error = found.error();
+  warn(error);
+  if (error.is(api::ErrorCode::invalid_topic_exception))
+    co_return std::unexpected(refused_by_broker(error.code, fmt::format("Invalid topics: [{}]", topic_)));
+  if (error.is(api::ErrorCode::topic_authorization_failed))
+    co_return std::unexpected(
+        refused_by_broker(error.code, fmt::format("Not authorized to access topics: [{}]", topic_)));
+  if (!client::is_retriable(client::classify(api::ApiKey::metadata, error)))
+    co_return std::unexpected(refusal_by(error));
+  co_return thrown(
+      "org.apache.kafka.common.errors.TimeoutException",
+      fmt::format("Topic {} not present in metadata after {} ms.", topic_, producer_.options().block_max.ms()));
 }
 
-io::Task<void> Outbox::send(client::Message message, Partition partition) {
-  while (waiting_.size() >= waiting_max || waiting_bytes_ > waiting_bytes_max) co_await tell_oldest();
+io::Task<void> Outbox::send(client::Message message) {
+  const std::size_t bytes = client::serialized_size(message);
   tell_ready();
-  message.topic = topic_;
-  const std::size_t bytes = message.payload_size();
+  while (!waiting_.empty() && (waiting_.size() >= waiting_max || !producer_.has_memory(bytes))) co_await tell_oldest();
   Outcome<void> known;
-  if (partitions_ == 0) known = co_await find_topic();
-  if (partition == Partition::chosen && known)
-    message.partition = message.key ? client::partition_of_key(as_bytes(*message.key), partitions_)
-                                    : sticky_.next(bytes, partitions_, cluster_->reactor().random());
+  if (!topic_known_) known = co_await find_topic();
   const Sent sent{.key_bytes = message.key ? message.key->size() : 0,
                   .value_bytes = message.value ? message.value->size() : 0,
-                  .partition = message.partition,
+                  .serialized_bytes = bytes,
                   .at = cluster_->reactor().now(),
                   .number = count_++};
   if (!known) {
     listener_->ended(sent, std::unexpected(known.error()));
     co_return;
   }
-  if (const std::size_t size = batch_size_max(message); size > settings_.request_bytes_max) {
-    listener_->ended(
-        sent,
-        std::unexpected(refused_by_broker(
-            api::ErrorCode::message_too_large,
-            fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
-                        "max.request.size configuration.",
-                        size, settings_.request_bytes_max))));
-    co_return;
-  }
+  message.topic = topic_;
+  message.partition = client::any_partition;
   if (message.timestamp == 0) message.timestamp = cluster_->reactor().wall_now().ms;
-  waiting_.push_back({sent, producer_.send(std::move(message))});
-  waiting_bytes_ += bytes;
-  bytes_of_turn_ += bytes;
+  io::Future<client::DeliveryReport> report = producer_.send(message);
+  // A refused message is reported at once, as in Java.
+  if (report.is_ready()) {
+    const client::DeliveryReport refusal = co_await std::move(report);
+    co_return tell(sent, refusal);
+  }
+  waiting_.push_back({sent, std::move(report)});
+  bytes_of_turn_ += message.payload_size();
   if (bytes_of_turn_ < bytes_between_turns) co_return;
   // The producer sends between two turns of the loop.
   bytes_of_turn_ = 0;
@@ -121,26 +107,25 @@ void Outbox::tell_ready() {
   }
 }
 
-void Outbox::tell(const Sent& sent, const client::DeliveryReport& report) {
-  waiting_bytes_ -= sent.key_bytes + sent.value_bytes;
-  const bool unanswered = settings_.options.acks == 0 && report.certainty == client::Certainty::unknown;
-  if (report.certainty == client::Certainty::written || unanswered) {
+void Outbox::tell(Sent sent, const client::DeliveryReport& report) {
+  sent.partition = report.partition;
+  if (report.status == client::DeliveryStatus::delivered) {
     listener_->ended(sent, report.offset);
   } else {
-    listener_->ended(sent, std::unexpected(not_delivered(report, topic_, settings_, sent.partition)));
+    listener_->ended(sent, std::unexpected(not_delivered(report, sent, topic_, producer_.options())));
   }
 }
 
 Refusal Outbox::not_done(const client::ClientError& error, std::string_view what) const {
-  if (error.origin == client::ClientError::Origin::broker) return refused_by_broker(error.code);
+  if (error.origin == client::ClientError::Origin::broker) return refusal_by(error);
   return {.type = "org.apache.kafka.common.errors.TimeoutException",
-          .text = fmt::format("Timeout expired after {}ms while awaiting {}", settings_.block_max.ms(), what),
+          .text = fmt::format("Timeout expired after {}ms while awaiting {}", producer_.options().block_max.ms(), what),
           .cause = {},
           .suppressed = {}};
 }
 
 io::Task<Outcome<void>> Outbox::need_transaction() {
-  if (settings_.options.transactions.id.empty() || transaction_begun_) co_return Outcome<void>{};
+  if (producer_.options().transactions.id.empty() || transaction_begun_) co_return Outcome<void>{};
   if (!has_id_) {
     const client::ClientResult<void> taken = co_await producer_.take_over();
     if (!taken) co_return std::unexpected(not_done(taken.error(), "InitProducerId"));

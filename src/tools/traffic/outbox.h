@@ -1,5 +1,5 @@
-// Messages on their way to one topic: each gets its partition, and a tool hears what became of it, in the order in
-// which they were sent. The session must outlive it.
+// A tool's view of client::Producer for one topic: results arrive in the order of sending, and errors are worded as
+// Apache's tools word them. The session must outlive it.
 #pragma once
 
 #include <deque>
@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "client/producer/partitioner.h"
 #include "client/producer/producer.h"
 #include "tools/frame/session.h"
 #include "tools/traffic/producer_settings.h"
@@ -20,6 +19,7 @@ class Outbox {
   struct Sent {
     std::size_t key_bytes = 0;
     std::size_t value_bytes = 0;
+    std::size_t serialized_bytes = 0;
     std::int32_t partition = 0;
     Instant at;
     std::uint64_t number = 0;  // of the message, from 0
@@ -35,10 +35,8 @@ class Outbox {
 
   Outbox(Session& session, std::string topic, const ProducerSettings& settings, Listener& listener);
 
-  // Sends as soon as there is room, and the first one as soon as the topic is there. The partition of the message is
-  // chosen here unless it has one already.
-  enum class Partition : std::uint8_t { chosen, given };
-  io::Task<void> send(client::Message message, Partition partition);
+  // Waits for the topic and for memory. The producer chooses the partition.
+  io::Task<void> send(client::Message message);
   // Until every message had its end told.
   io::Task<void> drain();
   std::size_t waiting() const { return waiting_.size(); }
@@ -59,7 +57,7 @@ class Outbox {
   };
   // Waits until the topic is there, at most block_max.
   io::Task<Outcome<void>> find_topic();
-  void tell(const Sent& sent, const client::DeliveryReport& report);
+  void tell(Sent sent, const client::DeliveryReport& report);
   Refusal not_done(const client::ClientError& error, std::string_view what) const;
   void tell_ready();
   io::Task<void> tell_oldest();
@@ -67,13 +65,10 @@ class Outbox {
   Session* session_;
   client::Cluster* cluster_;
   std::string topic_;
-  ProducerSettings settings_;
   Listener* listener_;
-  client::StickyPartitioner sticky_;
-  std::int32_t partitions_ = 0;
+  bool topic_known_ = false;
   std::uint64_t count_ = 0;
   std::deque<Waiting> waiting_;
-  std::size_t waiting_bytes_ = 0;
   std::size_t bytes_of_turn_ = 0;
   bool has_id_ = false;
   std::optional<Instant> transaction_begun_;

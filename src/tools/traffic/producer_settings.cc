@@ -1,7 +1,5 @@
 #include "tools/traffic/producer_settings.h"
 
-#include <algorithm>
-
 #include "client/producer/producer_settings.h"
 #include "tools/frame/settings.h"
 
@@ -9,14 +7,7 @@ namespace highwater::tools {
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {
   client::SettingReader reader(properties);
   ProducerSettings settings;
-  client::ProducerOptions& options = settings.options;
-  client::read_producer(reader, options);
-  options.limits.in_flight_max = std::min<std::size_t>(options.limits.in_flight_max, 5);
-  options.limits.linger = reader.milliseconds("linger.ms", 5);
-  options.limits.bytes_max = static_cast<std::size_t>(reader.int32("batch.size", 16'384));
-  options.limits.records_max = 100'000;
-  settings.request_bytes_max = static_cast<std::size_t>(reader.int32("max.request.size", 1'048'576));
-  settings.block_max = reader.milliseconds("max.block.ms", 60'000);
+  client::read_producer(reader, settings);
   if (reader.wrong()) return wrong_setting(*reader.wrong());
   return settings;
 }

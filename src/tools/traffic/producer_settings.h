@@ -7,11 +7,7 @@
 
 namespace highwater::tools {
 
-struct ProducerSettings {
-  client::ProducerOptions options;
-  std::size_t request_bytes_max = 1'048'576;  // of one message
-  Duration block_max = Duration::from_seconds(60);
-};
+using ProducerSettings = client::ProducerOptions;
 
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties);
 

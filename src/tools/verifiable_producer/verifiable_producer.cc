@@ -95,7 +95,7 @@ class Writer final : private Outbox::Listener {
         break;
       }
       underway_.push_back({message.key, *message.value});
-      co_await outbox_.send(std::move(message), Outbox::Partition::chosen);
+      co_await outbox_.send(std::move(message));
       co_await pace.wait();
     }
     co_return true;
