@@ -82,7 +82,7 @@ hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of
 	@python3 tests/hostile/flood_test.py build/release/bin/highwater build/release/bin/flood --strict --seconds "$(if $(filter command line,$(origin SECONDS)),$(SECONDS),600)"
 
 interop: setup ## every foreign client and tool against a running node
-	@build_support/build.sh release highwater own_client
+	@build_support/build.sh release highwater own_client library_round_trip
 	@tests/interop/run.sh full
 
 interop-smoke: setup ## the part of it that fits into four minutes

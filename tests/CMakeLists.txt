@@ -33,6 +33,8 @@ add_test(NAME endurance COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/endurance/endu
 set_tests_properties(endurance PROPERTIES LABELS blackbox TIMEOUT 1200)
 add_executable(own_client interop/own_client/main.cc)
 target_link_libraries(own_client PRIVATE client io_linux)
+add_executable(library_round_trip interop/library_round_trip/main.cc)
+target_link_libraries(library_round_trip PRIVATE client_library)
 add_subdirectory(blackbox)
 
 add_test(NAME hostile COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/hostile_test.py $<TARGET_FILE:highwater>)

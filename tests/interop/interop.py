@@ -23,6 +23,7 @@ import both_ways  # noqa: E402
 import changing_voters  # noqa: E402
 import clients  # noqa: E402
 import cluster_lab  # noqa: E402
+import client_versions  # noqa: E402
 import compacted  # noqa: E402
 import connect  # noqa: E402
 import corpus as corpora  # noqa: E402
@@ -320,6 +321,7 @@ def run_alone(arguments, apache, folder):
         ("controllers of both kinds", lead),
         ("voters that come and go", join),
         ("node by node", take_over),
+        ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
         ("words", count_words),
         ("lines", copy_lines),
     )

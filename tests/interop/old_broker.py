@@ -23,7 +23,7 @@ def java(jars, *words):
 
 
 class OldBroker:
-    """Kafka 2.8 with its ZooKeeper."""
+    """Kafka 2.8, or a 3.x release, with its ZooKeeper."""
 
     def __init__(self, jars, folder):
         self.jars, self.folder = jars, folder
@@ -34,7 +34,9 @@ class OldBroker:
         config = os.path.join(folder, "old.properties")
         with open(config, "w", encoding="utf-8") as file:
             file.write(f"broker.id=1\nzookeeper.connect=127.0.0.1:{keeper_port}\nlisteners=PLAINTEXT://127.0.0.1:{self.port}\n"
-                       f"log.dirs={self.data}\noffsets.topic.replication.factor=1\nauto.create.topics.enable=false\n")
+                       f"log.dirs={self.data}\noffsets.topic.replication.factor=1\nauto.create.topics.enable=false\n"
+                       "offsets.topic.num.partitions=3\ngroup.initial.rebalance.delay.ms=0\ntransaction.state.log.num.partitions=3\n"
+                       "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n")
         try:
             self.server = Server(java(jars, "kafka.Kafka", config), self.port, os.path.join(folder, "old.log"), 120)
         except RuntimeError:
@@ -118,9 +120,9 @@ def run(binary, apache, folder, old_jars, log):
     return count
 
 
-def jars(here):
+def jars(here, release="old"):
     """The folder with the old broker's jars; RuntimeError with why there is none."""
-    found = subprocess.run([os.path.join(here, "..", "support", "apache", "jars.sh"), "old"], capture_output=True, text=True)
+    found = subprocess.run([os.path.join(here, "..", "support", "apache", "jars.sh"), release], capture_output=True, text=True)
     if found.returncode != 0:
         raise RuntimeError(found.stderr.strip())
     return found.stdout.strip()

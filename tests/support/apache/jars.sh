@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# jars.sh [old|jdbc]: prints the folder that holds Apache Kafka's published jars, fetching them once through Maven; `old` for a
-# broker of the ZooKeeper days, `jdbc` for a plugin of Kafka Connect that writes into databases.
+# jars.sh [old|3.8|jdbc]: prints the folder that holds Apache Kafka's published jars, fetching them once through Maven; `old` for a
+# broker of the ZooKeeper days, `3.8` for that release, `jdbc` for a plugin of Kafka Connect that writes into databases.
 # Exit status 3 with one line on stderr when Java, Maven or their registry is not to be had: callers print NOT RUN then.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 case ${1:-} in
   old) pom=old.xml jars=${HIGHWATER_OLD_APACHE_JARS:-$HOME/.cache/highwater/apache-kafka-2.8.2} ;;
+  3.8) pom=3.8.xml jars=$HOME/.cache/highwater/apache-kafka-3.8.1 ;;
   jdbc) pom=jdbc.xml jars=$HOME/.cache/highwater/connect-jdbc-3.2.0 ;;
   *) pom=pom.xml jars=${HIGHWATER_APACHE_JARS:-$HOME/.cache/highwater/apache-kafka-4.3.1} ;;
 esac

@@ -1,0 +1,81 @@
+"""Client settings in the producing tools: each one acts or is reported."""
+
+import os
+import subprocess
+import unittest
+
+from harness import BINARY, NodeTest
+
+from waiting import PATIENCE
+
+ROUND_ROBIN = "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner"
+
+
+class ProducerSettings(NodeTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.servers = f"127.0.0.1:{self.dev().port}"
+        self.tool("kafka-topics", "--create", "--topic", "t", "--partitions", "3", "--config", "max.message.bytes=65536")
+
+    def tool(self, name: str, *arguments: str, data: str = "") -> subprocess.CompletedProcess[str]:
+        done = subprocess.run([os.path.join(os.path.dirname(BINARY), name), *arguments, "--bootstrap-server", self.servers], input=data,
+                              capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done
+
+    def file(self, text: str, encoding: str = "utf-8") -> str:
+        path = os.path.join(self.folder, "client.properties")
+        with open(path, "wb") as file:
+            file.write(text.encode(encoding))
+        return path
+
+    def ends(self) -> list[int]:
+        return [int(line.split(":")[2]) for line in self.tool("kafka-get-offsets", "--topic", "t").stdout.splitlines()]
+
+    def test_round_robin_spreads_lines_evenly(self) -> None:
+        done = self.tool("kafka-console-producer", "--topic", "t", "--command-property", ROUND_ROBIN, data="line\n" * 30)
+        self.assertEqual((done.stderr, self.ends()), ("", [10, 10, 10]))
+
+    def test_batches_above_the_limit_of_the_topic_are_split(self) -> None:
+        lines = ("x" * 200 + "\n") * 2000
+        done = self.tool("kafka-console-producer", "--topic", "t", "--batch-size", "100000", data=lines)
+        self.assertEqual((done.stderr, sum(self.ends())), ("", 2000))
+        self.tool("highwater", "produce", "t", data=lines * 10)
+        self.assertEqual(sum(self.ends()), 22_000)
+
+    def test_full_memory_ends_the_linger(self) -> None:
+        self.tool("kafka-console-producer", "--topic", "t", "--max-memory-bytes", "2000", "--timeout", "100000", data="line\n" * 300)
+        self.assertEqual(sum(self.ends()), 300)
+
+    def test_files_as_people_save_them_read_like_the_clean_one(self) -> None:
+        clean = f"security.protocol=plaintext\nlinger.ms=1\n{ROUND_ROBIN}\n"
+        saved = [(clean, "utf-8"), (clean.replace("\n", " \r\n\r\n"), "utf-8-sig"), (clean, "utf-16"),
+                 (clean.replace("=", ' = "').replace("\n", '";\n'), "utf-8")]
+        for count, (text, encoding) in enumerate(saved, 1):
+            listed = self.tool("kafka-topics", "--list", "--command-config", self.file(text, encoding))
+            self.assertEqual((listed.stdout, listed.stderr), ("t\n", ""))
+            self.tool("highwater", "produce", "t", "--command-config", self.file(text, encoding), data="a\nb\nc\n")
+            self.assertEqual(self.ends(), [count] * 3)
+
+    def test_settings_without_effect_are_reported_once(self) -> None:
+        config = self.file("lingr.ms=1\npartitioner.class=com.example.Own\n")
+        for command in (("kafka-console-producer", "--topic", "t"), ("highwater", "produce", "t"), ("highwater", "topic", "list")):
+            warnings = self.tool(*command, "--command-config", config).stderr
+            self.assertEqual(warnings.count("Did you mean linger.ms?"), 1, warnings)
+            self.assertEqual(warnings.count("partitioner.class has no effect"), 1, warnings)
+
+    def test_the_short_verb_commits_its_input_as_one_transaction(self) -> None:
+        self.tool("highwater", "produce", "t", "--command-config", self.file("transactional.id=verb\n"), data="a\nb\n")
+        read = self.tool("kafka-console-consumer", "--topic", "t", "--from-beginning", "--isolation-level", "read_committed", "--max-messages", "2")
+        self.assertEqual(read.stdout, "a\nb\n")
+
+
+class Library(NodeTest):
+    def test_two_threads_produce_with_little_memory_and_oversized_batches(self) -> None:
+        program = os.path.join(os.path.dirname(BINARY), "library_round_trip")
+        done = subprocess.run([program, f"127.0.0.1:{self.dev().port}"], capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+
+if __name__ == "__main__":
+    unittest.main()
