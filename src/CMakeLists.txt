@@ -20,11 +20,12 @@ highwater_room(machines/log DEPS foundation/base foundation/compress foundation/
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
 highwater_room(machines/replica DEPS foundation/base)
 highwater_room(machines/sasl DEPS foundation/base foundation/crypto foundation/regex LIBRARIES PkgConfig::CJOSE)
-highwater_room(machines/quota DEPS foundation/base)
 highwater_room(machines/metadata DEPS foundation/base foundation/wire protocol/messages)
+highwater_room(machines/quota DEPS foundation/base machines/metadata)
+highwater_room(machines/access DEPS foundation/base protocol/api machines/metadata)
 highwater_room(machines/raft DEPS foundation/base protocol/api protocol/messages)
 highwater_room(machines/controller DEPS foundation/base foundation/crypto foundation/wire protocol/api
-  protocol/messages machines/configs machines/metadata machines/quota LIBRARIES PkgConfig::ABSL)
+  protocol/messages machines/configs machines/metadata machines/quota machines/access LIBRARIES PkgConfig::ABSL)
 highwater_room(machines/coordination DEPS foundation/base foundation/wire machines/metadata)
 highwater_room(machines/txn DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs machines/metadata
   machines/coordination)

@@ -11,7 +11,7 @@ mkdir -p build/golden
 java -Xmx512m -cp "$jars/*" tests/golden/GoldenBytes.java golden
 for vectors in RecordVectors:log/record_batches ProducerVectors:log/producer_histories \
   ClassicGroupVectors:group/classic_histories ConsumerGroupVectors:group/consumer_histories \
-  ClusterVectors:controller/cluster_histories; do
+  ClusterVectors:controller/cluster_histories AclVectors:access/decisions; do
   java -Xmx512m -cp "$jars/*" "tests/golden/${vectors%%:*}.java" 2> /dev/null > build/golden/vectors.part
   mv build/golden/vectors.part "golden/${vectors##*:}.txt"
 done

@@ -5,6 +5,7 @@
 
 #include "machines/controller/controller.h"
 #include "machines/controller/limits.h"
+#include "machines/controller/random_id.h"
 #include "machines/controller/topic_names.h"
 #include "machines/controller/wanted_topic.h"
 #include "machines/metadata/features.h"
@@ -60,19 +61,6 @@ Response all_refused(const Request& request, ErrorCode error, std::string_view p
     response.topics.push_back(refusal(topic.name.view(), error, problem));
   }
   return response;
-}
-
-// A random id of version 4 that Kafka would take: not reserved, not beginning with '-' as text, which tools would take
-// for an option (Uuid.randomUuid).
-Uuid new_topic_id(Random& random) {
-  while (true) {
-    std::uint64_t high = random.next();
-    std::uint64_t low = random.next();
-    high = (high & ~0xF000ull) | 0x4000ull;
-    low = (low & ~(3ull << 62)) | (2ull << 62);
-    const Uuid id = Uuid::from_halves(high, low);
-    if (!id.to_text().starts_with('-')) return id;
-  }
 }
 
 }  // namespace
@@ -149,7 +137,7 @@ Decision<Response> Controller::create_topics(const Request& request, Random& ran
       decision.answer.topics.push_back(refusal(wanted.name, wanted.error, wanted.problem));
       continue;
     }
-    wanted.id = new_topic_id(random);
+    wanted.id = random_id(random);
     write_topic(wanted, decision.records);
     Response::CreatableTopicResult result;
     describe_topic(wanted, result);

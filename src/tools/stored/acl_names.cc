@@ -1,38 +1,14 @@
 #include "tools/stored/acl_names.h"
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <string>
+
+#include "protocol/api/acl_names.h"
 
 namespace highwater::tools {
 namespace {
 
-constexpr std::array<std::string_view, 8> resources = {
-    "UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"};
-constexpr std::array<std::string_view, 5> patterns = {"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"};
-constexpr std::array<std::string_view, 16> operations = {"UNKNOWN",
-                                                         "ANY",
-                                                         "ALL",
-                                                         "READ",
-                                                         "WRITE",
-                                                         "CREATE",
-                                                         "DELETE",
-                                                         "ALTER",
-                                                         "DESCRIBE",
-                                                         "CLUSTER_ACTION",
-                                                         "DESCRIBE_CONFIGS",
-                                                         "ALTER_CONFIGS",
-                                                         "IDEMPOTENT_WRITE",
-                                                         "CREATE_TOKENS",
-                                                         "DESCRIBE_TOKENS",
-                                                         "TWO_PHASE_COMMIT"};
-constexpr std::array<std::string_view, 4> permissions = {"UNKNOWN", "ANY", "DENY", "ALLOW"};
-
-std::string_view name_of(std::span<const std::string_view> names, std::int8_t number) {
-  const auto index = static_cast<std::size_t>(number);
-  return number >= 0 && index < names.size() ? names[index] : names.front();
-}
+using namespace api::acl_names;
 
 std::string upper_case(std::string_view text) {
   std::string result(text);

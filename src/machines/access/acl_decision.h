@@ -1,0 +1,46 @@
+// Decides whether a principal may perform an operation on a resource. A decision costs O(log n) for each resource
+// pattern that covers the name. Kafka: StandardAuthorizerData, Authorizer.authorizeByResourceType.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "machines/metadata/acl_index.h"
+#include "protocol/api/acl.h"
+
+namespace highwater::access {
+
+inline constexpr std::string_view cluster_name = "kafka-cluster";
+inline constexpr std::string_view wildcard = "*";
+
+struct Policy {
+  std::set<std::string, std::less<>> super_users;  // as "User:name"
+  bool allow_if_no_acl = false;                    // allow.everyone.if.no.acl.found
+};
+
+struct Subject {
+  std::string_view principal;  // "User:name"
+  std::string_view host;       // as Java prints it: "0:0:0:0:0:0:0:1", not "::1"
+};
+
+struct Action {
+  api::AclOperation operation;
+  api::AclResource resource;
+  std::string_view name;
+};
+
+struct Decision {
+  bool allowed = false;
+  bool super_user = false;
+  const metadata::AclImage* acl = nullptr;  // the ACL that decided, if any; owned by the index
+};
+
+Decision decide(const Policy& policy, const metadata::AclIndex& acls, const Subject& subject, const Action& action);
+
+// Whether the operation is allowed on at least one resource of the type. Reads only the subject's own ACLs.
+bool allows_any(const Policy& policy, const metadata::AclIndex& acls, const Subject& subject,
+                api::AclOperation operation, api::AclResource resource);
+
+}  // namespace highwater::access
