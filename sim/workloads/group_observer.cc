@@ -55,9 +55,9 @@ class GroupObserver : public io::sim::Program {
     if (!committed.has_value()) co_return std::nullopt;
     Offsets offsets;
     for (const auto& [partition, found] : *committed) {
-      if (found.code != api::ErrorCode::none) continue;
-      offsets[partition] = found.offset;
-      const std::string value = committed_value(found.offset, found.metadata);
+      if (!found) continue;
+      offsets[partition] = found->offset;
+      const std::string value = committed_value(found->offset, found->metadata);
       const std::string key = committed_key(group, partition);
       client_.check(client_.workload().registers.read(key, value, begin, client_.now()), Checker::groups);
     }

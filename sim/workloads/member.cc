@@ -182,12 +182,12 @@ class Member : public io::sim::Program {
     const auto committed = co_await member_->committed(asked);
     if (!committed.has_value()) co_return;
     for (const auto& [partition, found] : *committed) {
-      if (found.code != api::ErrorCode::none) continue;
-      const std::string value = committed_value(found.offset, found.metadata);
+      if (!found) continue;
+      const std::string value = committed_value(found->offset, found->metadata);
       const auto wrong =
           client_.workload().registers.read(committed_key(group_, partition), value, begin, client_.now());
       client_.check(wrong, Checker::groups);
-      const Offset position = std::max<Offset>(found.offset, 0);
+      const Offset position = std::max<Offset>(found->offset, 0);
       client_.check(groups().history.begins(group_, partition, position), Checker::groups);
       unread_.erase(partition);
       positions_[partition] = position;

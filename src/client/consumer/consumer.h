@@ -12,12 +12,11 @@
 #include <vector>
 
 #include "client/cluster/cluster.h"
+#include "client/consumer/list_offsets.h"
 #include "foundation/base/slice.h"
 #include "protocol/messages/fwd.h"
 
 namespace highwater::client {
-
-enum class Isolation : std::int8_t { read_uncommitted = 0, read_committed = 1 };
 
 struct ConsumerOptions {
   std::int32_t wait_ms_max = 500;
@@ -30,9 +29,6 @@ struct ConsumerOptions {
   std::string rack;                // where this client is: brokers may name a replica in the same rack
   bool names_leader_epoch = true;  // clients before Kafka 2.1 do not, and are never told that they ask an old leader
 };
-
-inline constexpr std::int64_t latest_timestamp = -1;
-inline constexpr std::int64_t earliest_timestamp = -2;
 
 // A transaction that was aborted: its records between here and its marker do not count.
 struct AbortedTransaction {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "foundation/base/planted.h"
+#include "protocol/api/versions.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
 #include "protocol/messages/offset_fetch_request.h"
@@ -37,20 +39,48 @@ constexpr std::array commit_refused = {
     ErrorCode::group_authorization_failed,
 };
 
-template <class Codes>
-bool has(const Codes& codes, ErrorCode code) {
-  return std::ranges::find(codes, code) != codes.end();
+template <class Topic>
+void name_partitions(std::optional<std::vector<Topic>>& topics, const std::optional<GroupPartitions>& partitions) {
+  if (!partitions) return topics.reset();
+  for (const auto& [topic, index] : *partitions) {
+    if (topics->empty() || topics->back().name != topic) topics->emplace_back().name = topic;
+    topics->back().partition_indexes.push_back(index);
+  }
+}
+
+// `group` is a response of the single-group form, or one group of the batched form.
+template <class Group>
+ClientResult<CommittedOffsets> read_committed_offsets(const Group& group, Coordinator& coordinator) {
+  const ErrorCode group_code = api::error_from_wire(group.error_code);
+  coordinator.heard(group_code);
+  if (group_code != ErrorCode::none) return std::unexpected(ClientError::of(group_code));
+  CommittedOffsets offsets;
+  for (const auto& topic : group.topics) {
+    for (const auto& partition : topic.partitions) {
+      ClientResult<CommittedOffset>& result = offsets[{topic.name.str(), partition.partition_index}];
+      const ErrorCode code = api::error_from_wire(partition.error_code);
+      coordinator.heard(code);
+      if (code != ErrorCode::none && !HW_PLANTED("pending_offset_taken_for_none")) {
+        result = std::unexpected(ClientError::of(code));
+      } else {
+        result = CommittedOffset{.offset = std::max(partition.committed_offset, no_offset),
+                                 .metadata = partition.metadata ? partition.metadata->str() : std::string(),
+                                 .leader_epoch = partition.committed_leader_epoch};
+      }
+    }
+  }
+  return offsets;
 }
 
 }  // namespace
 
 Certainty certainty_of_commit(ErrorCode code) {
   if (code == ErrorCode::none) return Certainty::written;
-  return has(commit_refused, code) ? Certainty::not_written : Certainty::unknown;
+  return std::ranges::count(commit_refused, code) > 0 ? Certainty::not_written : Certainty::unknown;
 }
 
-io::Task<ClientResult<std::map<GroupPartition, ErrorCode>>> GroupCoordinator::commit(
-    MemberIdentity who, std::map<GroupPartition, OffsetToCommit> offsets) {
+io::Task<ClientResult<std::map<GroupPartition, ErrorCode>>> GroupCoordinator::commit(MemberIdentity who,
+                                                                                     OffsetsToCommit offsets) {
   messages::OffsetCommitRequest request;
   request.group_id = group();
   request.generation_id_or_member_epoch = who.generation;
@@ -62,57 +92,56 @@ io::Task<ClientResult<std::map<GroupPartition, ErrorCode>>> GroupCoordinator::co
     }
     request.topics.back().partitions.push_back({.partition_index = partition.index,
                                                 .committed_offset = offset.offset,
+                                                .committed_leader_epoch = offset.leader_epoch,
                                                 .committed_metadata = wire::Text(offset.metadata)});
   }
   const link::CallOptions options{.highest_version = commit_by_name_highest};
-  auto answer = co_await ask<messages::OffsetCommitResponse>(std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(answer.error());
+  auto response = co_await ask<messages::OffsetCommitResponse>(std::move(request), options);
+  if (!response.has_value()) co_return std::unexpected(response.error());
   std::map<GroupPartition, ErrorCode> codes;
-  for (const auto& topic : answer->value.topics) {
+  for (const auto& topic : response->value.topics) {
     for (const auto& partition : topic.partitions) {
       const ErrorCode code = api::error_from_wire(partition.error_code);
       heard(code);
       codes[{topic.name.str(), partition.partition_index}] = code;
     }
   }
-  if (codes.size() != offsets.size()) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
+  for (const auto& [partition, offset] : offsets)
+    if (!codes.contains(partition)) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
   co_return ClientResult<std::map<GroupPartition, ErrorCode>>(std::move(codes));
 }
 
-io::Task<ClientResult<std::map<GroupPartition, CommittedOffset>>> GroupCoordinator::committed(
-    MemberIdentity who, GroupPartitions partitions) {
+io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::committed(MemberIdentity who,
+                                                                     std::optional<GroupPartitions> partitions,
+                                                                     Stability stability) {
+  const auto channel = co_await connected();
+  if (!channel) co_return std::unexpected(channel.error());
+  const auto version = (*channel)->version_of(api::ApiKey::offset_fetch, 0, fetch_by_name_highest);
+  if (!version) co_return std::unexpected(ClientError::of(link::LinkError::unsupported));
+  const bool is_batched = api::offset_fetch_names_groups(*version);
   messages::OffsetFetchRequest request;
-  messages::OffsetFetchRequest::OffsetFetchRequestGroup group;
-  group.group_id = this->group();
-  if (!who.member_id.empty()) group.member_id = wire::Text(who.member_id);
-  group.member_epoch = who.generation;
-  for (const auto& [topic, index] : partitions) {
-    if (group.topics->empty() || group.topics->back().name != topic) {
-      group.topics->push_back({.name = wire::Text(topic), .topic_id = {}, .partition_indexes = {}});
-    }
-    group.topics->back().partition_indexes.push_back(index);
+  request.require_stable = stability == Stability::required;
+  if (is_batched) {
+    auto& entry = request.groups.emplace_back();
+    entry.group_id = group();
+    if (!who.member_id.empty()) entry.member_id = wire::Text(who.member_id);
+    entry.member_epoch = who.generation;
+    name_partitions(entry.topics, partitions);
+  } else {
+    request.group_id = group();
+    name_partitions(request.topics, partitions);
   }
-  request.groups.push_back(std::move(group));
-  request.require_stable = true;
-  const link::CallOptions options{.highest_version = fetch_by_name_highest};
-  auto answer = co_await ask<messages::OffsetFetchResponse>(std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(answer.error());
-  if (answer->value.groups.size() != 1) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-  const auto& told = answer->value.groups[0];
-  const ErrorCode failed = api::error_from_wire(told.error_code);
-  heard(failed);
-  if (failed != ErrorCode::none) co_return std::unexpected(ClientError::of(failed));
-  std::map<GroupPartition, CommittedOffset> offsets;
-  for (const auto& topic : told.topics) {
-    for (const auto& partition : topic.partitions) {
-      offsets[{topic.name.str(), partition.partition_index}] = {
-          .offset = partition.committed_offset,
-          .metadata = partition.metadata.has_value() ? partition.metadata->str() : std::string(),
-          .code = api::error_from_wire(partition.error_code)};
-    }
-  }
-  if (offsets.size() != partitions.size()) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-  co_return ClientResult<std::map<GroupPartition, CommittedOffset>>(std::move(offsets));
+  const link::CallOptions options{.highest_version = *version};
+  auto response = co_await ask<messages::OffsetFetchResponse>(std::move(request), options);
+  if (!response) co_return std::unexpected(response.error());
+  const auto malformed = std::unexpected(ClientError::of(link::LinkError::malformed));
+  if (is_batched && response->value.groups.size() != 1) co_return malformed;
+  ClientResult<CommittedOffsets> offsets = is_batched ? read_committed_offsets(response->value.groups[0], *this)
+                                                      : read_committed_offsets(response->value, *this);
+  if (offsets && partitions)
+    for (const GroupPartition& partition : *partitions)
+      if (!offsets->contains(partition)) co_return malformed;
+  co_return offsets;
 }
 
 }  // namespace highwater::client

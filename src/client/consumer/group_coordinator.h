@@ -1,5 +1,5 @@
-// What the coordinator of a group keeps for it: how far the group has read. On the cluster's reactor; the cluster must
-// outlive it. Each question is asked once: the caller decides about the next time.
+// Reads and writes a group's committed offsets (OffsetFetch, OffsetCommit). Each call makes one attempt; the caller
+// classifies errors and retries. Runs on the cluster's reactor; the cluster must outlive it.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "client/cluster/coordinator.h"
 #include "client/consumer/group_assignment.h"
@@ -15,10 +14,16 @@
 namespace highwater::client {
 
 struct CommittedOffset {
-  Offset offset = no_offset;  // none was committed
+  Offset offset = no_offset;  // no_offset: never committed
   std::string metadata;
-  api::ErrorCode code = api::ErrorCode::none;
+  Epoch leader_epoch = no_epoch;
 };
+// A partition has either an error or an offset, so that an error cannot be mistaken for "never committed".
+using CommittedOffsets = std::map<GroupPartition, ClientResult<CommittedOffset>>;
+using OffsetsToCommit = std::map<GroupPartition, OffsetToCommit>;
+
+// With `required`, a partition whose offset is pending in an open transaction fails with UNSTABLE_OFFSET_COMMIT.
+enum class Stability : std::uint8_t { required, any };
 
 class GroupCoordinator final : public Coordinator {
  public:
@@ -27,15 +32,14 @@ class GroupCoordinator final : public Coordinator {
 
   const std::string& group() const { return key(); }
 
-  // The code of each partition.
-  io::Task<ClientResult<std::map<GroupPartition, api::ErrorCode>>> commit(
-      MemberIdentity who, std::map<GroupPartition, OffsetToCommit> offsets);
-  // Has an entry for each partition, or an error for all.
-  io::Task<ClientResult<std::map<GroupPartition, CommittedOffset>>> committed(MemberIdentity who,
-                                                                              GroupPartitions partitions);
+  // Returns a code for each partition.
+  io::Task<ClientResult<std::map<GroupPartition, api::ErrorCode>>> commit(MemberIdentity who, OffsetsToCommit offsets);
+  // Returns an entry for each partition. Without `partitions`: all that have a committed offset.
+  io::Task<ClientResult<CommittedOffsets>> committed(MemberIdentity who, std::optional<GroupPartitions> partitions,
+                                                     Stability stability = Stability::required);
 };
 
-// What the answer to a commit says about it: written, certainly not, or nobody knows.
+// Whether a commit that ended with this code was written.
 Certainty certainty_of_commit(api::ErrorCode code);
 
 }  // namespace highwater::client

@@ -24,7 +24,7 @@ io::Task<ClientResult<std::map<GroupPartition, api::ErrorCode>>> GroupMember::co
   co_return codes;
 }
 
-io::Task<ClientResult<std::map<GroupPartition, CommittedOffset>>> GroupMember::committed(GroupPartitions partitions) {
+io::Task<ClientResult<CommittedOffsets>> GroupMember::committed(GroupPartitions partitions) {
   auto offsets = co_await coordinator_.committed(reader(), std::move(partitions));
   co_return offsets;
 }

@@ -71,7 +71,7 @@ class GroupMember {
 
   io::Task<ClientResult<std::map<GroupPartition, api::ErrorCode>>> commit(
       std::map<GroupPartition, OffsetToCommit> offsets);
-  io::Task<ClientResult<std::map<GroupPartition, CommittedOffset>>> committed(GroupPartitions partitions);
+  io::Task<ClientResult<CommittedOffsets>> committed(GroupPartitions partitions);
 
  protected:
   GroupMember(Cluster& cluster, GroupOptions options);

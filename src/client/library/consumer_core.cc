@@ -106,7 +106,7 @@ void ConsumerCore::end(const Partition& partition) {
 
 io::Task<void> ConsumerCore::begin(Partitions partitions) {
   const client::GroupPartitions wanted = from_program(partitions);
-  std::map<client::GroupPartition, client::CommittedOffset> committed;
+  client::CommittedOffsets committed;
   while (offsets_ != nullptr) {
     auto answer = co_await offsets_->committed(committer(), wanted);
     if (answer) committed = std::move(*answer);
@@ -119,7 +119,7 @@ io::Task<void> ConsumerCore::begin(Partitions partitions) {
   for (const Partition& partition : partitions) {
     if (intake_->position(partition)) continue;
     const auto found = committed.find(from_program(partition));
-    const Offset offset = found == committed.end() ? no_offset : found->second.offset;
+    const Offset offset = found == committed.end() || !found->second ? no_offset : found->second->offset;
     if (offset == no_offset && settings_->consumer.reset == Reset::none) {
       intake_->fail({.kind = Error::Kind::config,
                      .text = fmt::format("{} has no committed offset, and auto.offset.reset=none: seek() says where to "
@@ -329,7 +329,7 @@ io::Task<Result<Offsets>> ConsumerCore::committed(Partitions partitions) {
     if (answer) {
       Offsets offsets;
       for (const auto& [partition, committed] : *answer)
-        if (committed.offset != no_offset) offsets.emplace(to_program(partition), committed.offset);
+        if (committed && committed->offset != no_offset) offsets.emplace(to_program(partition), committed->offset);
       co_return Result<Offsets>(std::move(offsets));
     }
     if (!may_pass(answer.error()) || reactor_->now() >= deadline)

@@ -77,7 +77,8 @@ io::Task<void> Inbox::begin(client::GroupPartitions added) {
   for (const client::GroupPartition& partition : added) {
     Offset offset = no_offset;
     if (committed)
-      if (const auto found = committed->find(partition); found != committed->end()) offset = found->second.offset;
+      if (const auto found = committed->find(partition); found != committed->end() && found->second)
+        offset = found->second->offset;
     consumer_.assign(partition.topic, partition.index, offset);
   }
 }
