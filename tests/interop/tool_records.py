@@ -4,6 +4,10 @@
 _IN = "kafka-console-producer --bootstrap-server {b} --sync --topic"
 _OUT = "kafka-console-consumer --bootstrap-server {b} --timeout-ms 15000 --topic"
 
+_WINDOWED = ("--partition 0 --offset 0 --max-messages 1 --formatter-property value.deserializer.window.size.ms=500 --formatter-property "
+             "value.deserializer.windowed.inner.deserializer.class=org.apache.kafka.common.serialization.Serdes$StringSerde "
+             "--value-deserializer org.apache.kafka.streams.kstream")
+
 RECORDS = f"""
 kafka-topics --bootstrap-server {{b}} --create --topic words --partitions 1
 kafka-topics --bootstrap-server {{b}} --create --topic keyed --partitions 3
@@ -52,6 +56,11 @@ kafka-get-offsets --bootstrap-server {{b}} --topic keyed
 {_OUT} words --from-beginning --max-messages 1 --isolation-level read_committed
 {_OUT} words --from-beginning --max-messages 0
 {_OUT} words --from-beginning --max-messages 2 --key-deserializer org.apache.kafka.common.serialization.LongDeserializer
+kafka-topics --bootstrap-server {{b}} --create --topic windows
+kafka-console-producer --bootstrap-server {{b}} --topic windows <<< key2222222211111111
+{_OUT} windows {_WINDOWED}.TimeWindowedDeserializer
+{_OUT} windows {_WINDOWED}.SessionWindowedDeserializer
+kafka-topics --bootstrap-server {{b}} --list --topic (?!wo)[a-z&&[^a-v]].*(?<=s)
 {_OUT} words --group words-readers --partition 0
 {_OUT} words --group a --command-property group.id=b
 kafka-console-consumer --bootstrap-server {{b}} --include wor.s --from-beginning --max-messages 2 --timeout-ms 15000

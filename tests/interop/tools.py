@@ -8,6 +8,7 @@ minute."""
 
 import argparse
 import base64
+import collections
 import difflib
 import glob
 import itertools
@@ -221,6 +222,22 @@ class Side:
                 raise RuntimeError(f"{self.name}: {decoder} of Apache's tool and of ours: {unlike(theirs, ours)} {theirs[2][:500]}")
             self.decoded += ours[1].count("\n")
 
+    def compare_formatters(self):
+        """Both console consumers print the same JSON for the fullest partitions of the coordinators' topics."""
+        for topic, formatter in (("__consumer_offsets", "Offsets"), ("__consumer_offsets", "GroupMetadata"), ("__transaction_state", "TransactionLog")):
+            records = subprocess.run([os.path.abspath(self.options.binary), "consume", topic, "-e", "--output", "json", "-b", self.places["b"]],
+                                     capture_output=True, check=True, timeout=LINE_SECONDS).stdout.splitlines()
+            printed = ""
+            for partition, count in collections.Counter(json.loads(record)["partition"] for record in records).most_common(6):
+                arguments = ["--bootstrap-server", self.places["b"], "--topic", topic, "--partition", str(partition), "--offset", "earliest",
+                             "--max-messages", str(count), "--formatter", f"org.apache.kafka.tools.consumer.{formatter}MessageFormatter"]
+                ours, theirs = (runner.run("kafka-console-consumer", arguments) for runner in (self.runner, self.runner.apaches()))
+                if ours[:2] != theirs[:2]:
+                    raise RuntimeError(f"{self.name}: {formatter}MessageFormatter of Apache's tool and of ours: {unlike(theirs, ours)}")
+                printed += ours[1]
+            if not printed:
+                raise RuntimeError(f"{self.name}: nothing to read for {formatter}MessageFormatter")
+
     def compare_shells(self):
         """Our kafka-metadata-shell and Apache's print the same of the same files, all of it."""
         found = [path for kind in ("log", "checkpoint") for path in sorted(glob.glob(f"{self.data}/__cluster_metadata-0/*.{kind}"))
@@ -370,6 +387,8 @@ def play(side, scenes):
         side.server.stop()
     if "rights" in scenes:
         right_scene.play(side)
+        if side.own and "cluster" in scenes:
+            side.compare_formatters()
         side.server.stop()
         if side.own:
             side.compare_decoders(right_lines.DECODED)

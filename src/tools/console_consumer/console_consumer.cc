@@ -31,9 +31,10 @@ constexpr std::array rules = {
     OptionRule{"command-property", Takes::text, "a=b", "A property of the consumer, as often as needed."},
     OptionRule{"consumer.config", Takes::text, "file", "The former name of --command-config."},
     OptionRule{"command-config", Takes::text, "file", "A file of such properties."},
-    OptionRule{
-        "formatter", Takes::text, "class",
-        "How records are shown: org.apache.kafka.tools.consumer.DefaultMessageFormatter or NoOpMessageFormatter."},
+    OptionRule{"formatter", Takes::text, "class",
+               "How records are shown: org.apache.kafka.tools.consumer.DefaultMessageFormatter, or in that package "
+               "NoOpMessageFormatter, OffsetsMessageFormatter, GroupMetadataMessageFormatter, "
+               "TransactionLogMessageFormatter."},
     OptionRule{"property", Takes::text, "a=b", "The former name of --formatter-property."},
     OptionRule{"formatter-property", Takes::text, "a=b",
                "print.timestamp, print.key, print.offset, print.partition, print.headers, print.value (true), "
@@ -148,7 +149,6 @@ Outcome<void> read_offset(const Options& options, InboxOptions& inbox) {
 
 Outcome<void> read_formatter(const Options& options, Plan& plan) {
   const std::string wanted = text_of(options, "formatter").value_or(std::string(default_formatter));
-  if (wanted != default_formatter && wanted != no_formatter) return misused(wanted);
   if (options.count({"property", "formatter-property"}) == 2)
     return misused("Options --property and --formatter-property cannot be specified together.");
   if (options.has("property"))
@@ -161,7 +161,7 @@ Outcome<void> read_formatter(const Options& options, Plan& plan) {
        parse_pairs(options.values(options.has("property") ? "property" : "formatter-property")))
     properties->insert_or_assign(key, value);
   if (wanted == no_formatter) return {};
-  Outcome<Formatter> formatter = Formatter::make(*properties);
+  Outcome<Formatter> formatter = Formatter::make(wanted, *properties);
   if (!formatter) return std::unexpected(formatter.error());
   plan.formatter = std::move(*formatter);
   return {};

@@ -241,6 +241,29 @@ RecordText coordinator_text(CoordinatorLog log, const records::Record& record) {
   return text;
 }
 
+std::expected<std::string, std::string> coordinator_json(const CoordinatorRecords& wanted,
+                                                         const records::Record& record) {
+  if (!record.key.present) return "";
+  wire::Reader keys(record.key.bytes);
+  const std::int16_t type = keys.i16();
+  if (!keys.ok()) return std::unexpected("Could not read version from key's buffer.");
+  const MessageShape* const key_shape = shape_in(MessageKind::key, type, wanted.log);
+  const MessageShape* const value_shape = shape_in(MessageKind::value, type, wanted.log);
+  if (key_shape == nullptr || value_shape == nullptr || type < wanted.first_type || type > wanted.last_type) return "";
+  const auto key = message_json(keys.rest(), 0, *key_shape);
+  if (!key) return key;
+  std::string value = "null";
+  if (record.value.present) {
+    wire::Reader values(record.value.bytes);
+    const std::int16_t version = values.i16();
+    if (!values.ok()) return std::unexpected("Could not read version from value's buffer.");
+    const auto data = message_json(values.rest(), version, *value_shape);
+    if (!data) return data;
+    value = fmt::format(R"({{"version":{},"data":{}}})", version, *data);
+  }
+  return fmt::format(R"({{"key":{{"type":{},"data":{}}},"value":{}}})", type, *key, value);
+}
+
 std::string control_text(records::ControlType type, const records::Record& record) {
   struct Known {
     records::ControlType type;

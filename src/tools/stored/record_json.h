@@ -43,6 +43,16 @@ RecordText metadata_text(const records::Record& record);
 enum class CoordinatorLog : std::uint8_t { groups, transactions, shares };
 RecordText coordinator_text(CoordinatorLog log, const records::Record& record);
 
+// The records that one of Kafka's CoordinatorRecordMessageFormatter classes prints.
+struct CoordinatorRecords {
+  CoordinatorLog log = CoordinatorLog::groups;
+  std::int16_t first_type = 0;
+  std::int16_t last_type = INT16_MAX;
+};
+// {"key":...,"value":...}; empty for a record of another type or without a key. The error says why it is unreadable.
+std::expected<std::string, std::string> coordinator_json(const CoordinatorRecords& wanted,
+                                                         const records::Record& record);
+
 // " LeaderChange: {...}" of the control records that controllers write; empty for those of transactions.
 std::string control_text(records::ControlType type, const records::Record& record);
 
