@@ -181,8 +181,7 @@ Result<engine::FormatOptions> format_options(const FormatArguments& arguments,
     if (!voters) return std::unexpected(voters.error());
     options.initial_voters = std::move(*voters);
   }
-  Random random = kernel_random();
-  auto credentials = parse_scram_arguments(arguments.credentials, random);
+  auto credentials = parse_scram_arguments(arguments.credentials);
   if (!credentials) return std::unexpected(credentials.error());
   options.credentials = std::move(*credentials);
   if (!arguments.release_version.empty()) options.release_version = arguments.release_version;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "foundation/crypto/scram.h"
+#include "foundation/crypto/secrets.h"
 #include "machines/configs/values.h"
 
 namespace highwater::node {
@@ -136,7 +137,7 @@ std::string_view java_name(crypto::ScramMechanism mechanism) {
   return mechanism == crypto::ScramMechanism::sha_256 ? "SCRAM_SHA_256" : "SCRAM_SHA_512";
 }
 
-Result<metadata::MetadataRecord> parse_one(std::string_view argument, Random& random) {
+Result<metadata::MetadataRecord> parse_one(std::string_view argument) {
   const auto parts = split_mechanism(argument);
   if (!parts) return std::unexpected(parts.error());
   auto components = split_components(parts->components);
@@ -149,8 +150,8 @@ Result<metadata::MetadataRecord> parse_one(std::string_view argument, Random& ra
   if (wanted->iterations > iterations_max)
     return failure(fmt::format("The 'iterations' value must be <= {} for add-scram using {}", iterations_max,
                                java_name(parts->mechanism)));
-  Bytes salt = wanted->salt.value_or(Bytes{});
-  while (!wanted->salt && salt.size() < salt_bytes) salt.push_back(static_cast<std::uint8_t>(random.next()));
+  const std::string fresh = crypto::secure_random(salt_bytes);
+  const Bytes salt = wanted->salt.value_or(Bytes(fresh.begin(), fresh.end()));
   if (wanted->password) {
     wanted->salted_password =
         crypto::scram_salted_password(parts->mechanism, *wanted->password, salt, wanted->iterations);
@@ -168,10 +169,10 @@ Result<metadata::MetadataRecord> parse_one(std::string_view argument, Random& ra
 
 }  // namespace
 
-Result<metadata::Records> parse_scram_arguments(std::span<const std::string> arguments, Random& random) {
+Result<metadata::Records> parse_scram_arguments(std::span<const std::string> arguments) {
   metadata::Records records;
   for (const std::string& argument : arguments) {
-    auto record = parse_one(argument, random);
+    auto record = parse_one(argument);
     if (!record) return std::unexpected(record.error());
     records.push_back(std::move(*record));
   }

@@ -5,13 +5,13 @@
 #include <span>
 #include <string>
 
-#include "foundation/base/random.h"
 #include "foundation/base/result.h"
 #include "machines/metadata/records.h"
 
 namespace highwater::node {
 
-// One UserScramCredentialRecord per argument. Salts that are not given come from `random`. Fails in Kafka's words.
-Result<metadata::Records> parse_scram_arguments(std::span<const std::string> arguments, Random& random);
+// One UserScramCredentialRecord per argument. Salts that are not given come from the secure random source. Fails in
+// Kafka's words.
+Result<metadata::Records> parse_scram_arguments(std::span<const std::string> arguments);
 
 }  // namespace highwater::node
