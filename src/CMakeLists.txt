@@ -78,7 +78,7 @@ highwater_room(client/producer DEPS foundation/compress protocol/records client/
 
 highwater_room(client/consumer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
 
-highwater_room(client/admin DEPS client/cluster TEST_DEPS io/sim)
+highwater_room(client/admin DEPS foundation/crypto client/cluster client/consumer TEST_DEPS io/sim)
 
 highwater_room(client DEPS client/cluster client/producer client/consumer client/admin TEST_DEPS io/sim)
 highwater_room(client/library DEPS foundation/base foundation/compress foundation/crypto protocol/api protocol/messages protocol/records io io/linux
@@ -94,7 +94,7 @@ set(tools acls broker_api_versions client_metrics cluster configs console_consum
   metadata_quorum metadata_shell producer_perf_test reassign_partitions topics transactions verifiable_consumer
   verifiable_producer)
 highwater_room(tools/frame DEPS foundation/base foundation/wire protocol/api protocol/messages io io/linux link client)
-highwater_room(tools/questions DEPS foundation/base protocol/api protocol/messages client tools/frame LIBRARIES PkgConfig::RE2)
+highwater_room(tools/questions DEPS foundation/base foundation/regex protocol/api client tools/frame LIBRARIES PkgConfig::RE2)
 highwater_room(tools/traffic DEPS foundation/base protocol/records io/linux client tools/frame tools/questions)
 highwater_room(tools/stored DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records machines/configs tools/frame
   GENERATED ${SCHEMA_SHAPE_SOURCES})

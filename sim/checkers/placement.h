@@ -19,8 +19,8 @@ struct Whereabouts {
 };
 
 // A sentence when the answer contradicts itself.
-std::optional<std::string> contradiction_in(const std::vector<client::DescribedDirectory>& directories);
+std::optional<std::string> contradiction_in(const std::vector<client::admin::DescribedDirectory>& directories);
 // Of an answer without contradiction.
-std::map<Place, Whereabouts> whereabouts_in(const std::vector<client::DescribedDirectory>& directories);
+std::map<Place, Whereabouts> whereabouts_in(const std::vector<client::admin::DescribedDirectory>& directories);
 
 }  // namespace highwater::sim

@@ -5,10 +5,10 @@
 namespace highwater::sim {
 namespace {
 
-using client::LogPlace;
+using client::admin::LogPlace;
 
-client::DescribedDirectory directory(std::string path, std::vector<LogPlace> places) {
-  client::DescribedDirectory described{.path = std::move(path)};
+client::admin::DescribedDirectory directory(std::string path, std::vector<LogPlace> places) {
+  client::admin::DescribedDirectory described{.path = std::move(path)};
   for (const LogPlace place : places) described.logs.push_back({.topic = "t", .partition = 0, .place = place});
   return described;
 }
@@ -16,8 +16,8 @@ client::DescribedDirectory directory(std::string path, std::vector<LogPlace> pla
 }  // namespace
 
 TEST_CASE("a log may lie in one directory while its copy grows in another") {
-  const std::vector<client::DescribedDirectory> told = {directory("/a", {LogPlace::current}),
-                                                        directory("/b", {LogPlace::future})};
+  const std::vector<client::admin::DescribedDirectory> told = {directory("/a", {LogPlace::current}),
+                                                               directory("/b", {LogPlace::future})};
   CHECK_FALSE(contradiction_in(told).has_value());
   const Whereabouts where = whereabouts_in(told).at({"t", 0});
   CHECK(where.current == "/a");
@@ -32,7 +32,7 @@ TEST_CASE("a log in two directories, and a copy beside its log or without one, a
 }
 
 TEST_CASE("a directory that fails tells of no logs") {
-  client::DescribedDirectory failing = directory("/a", {LogPlace::current});
+  client::admin::DescribedDirectory failing = directory("/a", {LogPlace::current});
   failing.code = api::ErrorCode::kafka_storage_error;
   CHECK(contradiction_in({failing}).has_value());
   failing.logs.clear();

@@ -62,14 +62,14 @@ io::Task<TopicSight> AdminClient::look_at(std::string topic) {
   co_return sight;
 }
 
-io::Task<Made> AdminClient::create(client::NewTopic topic) {
+io::Task<Made> AdminClient::create(client::admin::NewTopic topic) {
   const Registers::Ticket ticket = workload_->registers.begin_write(topic_key(topic.name), std::nullopt, now());
-  const auto made = co_await client::create_topic(cluster_, std::move(topic), change_timeout_ms);
-  if (made.has_value() && made->code == api::ErrorCode::none) {
-    check(workload_->registers.end_write(ticket, made->id.to_text(), now()));
-    co_return Made{.certainty = client::Certainty::written, .id = made->id};
+  const auto made = co_await client::admin::create_topic(single_attempt(cluster_, change_timeout_ms), topic);
+  if (made.has_value()) {
+    check(workload_->registers.end_write(ticket, made->to_text(), now()));
+    co_return Made{.certainty = client::Certainty::written, .id = *made};
   }
-  const client::Certainty certainty = client::certainty_of_change(made);
+  const client::Certainty certainty = certainty_of_change(made);
   check(workload_->registers.end_write(ticket, certainty, now()));
   after(certainty);
   co_return Made{.certainty = certainty, .id = {}};
@@ -77,8 +77,8 @@ io::Task<Made> AdminClient::create(client::NewTopic topic) {
 
 io::Task<client::Certainty> AdminClient::remove(std::string topic) {
   const Registers::Ticket ticket = workload_->registers.begin_write(topic_key(topic), Registers::absent, now());
-  const auto removed = co_await client::delete_topic(cluster_, topic, change_timeout_ms);
-  const client::Certainty certainty = client::certainty_of_change(removed);
+  const auto removed = co_await client::admin::delete_topic(single_attempt(cluster_, change_timeout_ms), topic);
+  const client::Certainty certainty = certainty_of_change(removed);
   check(workload_->registers.end_write(ticket, certainty, now()));
   after(certainty);
   co_return certainty;

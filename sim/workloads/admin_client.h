@@ -7,10 +7,10 @@
 #include <string>
 
 #include "checkers/rising.h"
-#include "client/admin/admin.h"
 #include "client/cluster/cluster.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"
+#include "workloads/admin_calls.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {
@@ -41,6 +41,7 @@ class AdminClient {
   Workload& workload() { return *workload_; }
   Random& random() { return random_; }
   client::Cluster& cluster() { return cluster_; }
+  client::admin::Client admin() { return single_attempt(cluster_); }
   io::TaskGroup& tasks() { return tasks_; }
   Instant now() const;
   bool writing() const { return workload_->writing; }
@@ -52,7 +53,7 @@ class AdminClient {
   // Asks for the topic, and tells the registers and the leader epochs what was seen.
   io::Task<TopicSight> look_at(std::string topic);
   // Both tell the register of the topic.
-  io::Task<Made> create(client::NewTopic topic);
+  io::Task<Made> create(client::admin::NewTopic topic);
   io::Task<client::Certainty> remove(std::string topic);
 
   // Nothing is no violation.

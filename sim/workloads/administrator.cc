@@ -36,13 +36,13 @@ std::string user_name(std::uint64_t number) { return fmt::format("u{}", number);
 std::string partitions_key(const std::string& topic) { return topic + " partitions"; }
 std::string text_of(double value) { return fmt::format("{}", value); }
 
-std::string setting_key(const client::ConfigOwner& owner, const std::string& key) {
-  return fmt::format("{} {} {}", owner.kind == client::ConfigKind::topic ? "topic" : "broker", owner.name, key);
+std::string setting_key(const client::admin::ConfigResource& owner, const std::string& key) {
+  return fmt::format("{} {} {}", owner.kind == client::admin::ConfigKind::topic ? "topic" : "broker", owner.name, key);
 }
 
 // The source that a value has when it was set on this resource itself.
-api::ConfigSource own_source(const client::ConfigOwner& owner) {
-  if (owner.kind == client::ConfigKind::topic) return api::ConfigSource::topic;
+api::ConfigSource own_source(const client::admin::ConfigResource& owner) {
+  if (owner.kind == client::admin::ConfigKind::topic) return api::ConfigSource::topic;
   return owner.name.empty() ? api::ConfigSource::all_brokers : api::ConfigSource::this_broker;
 }
 
@@ -77,7 +77,7 @@ class Administrator : public io::sim::Program {
         break;
       case 5:
       case 6: {
-        const client::ConfigOwner owner = draw_owner();
+        const client::admin::ConfigResource owner = draw_owner();
         co_await read_settings(owner);
         break;
       }
@@ -102,18 +102,18 @@ class Administrator : public io::sim::Program {
     return fmt::format("{}", base + static_cast<std::int64_t>(client_.workload().next_unique++));
   }
 
-  client::ConfigOwner draw_owner() { return owner_of(client_.random().below(topic_count + 2)); }
+  client::admin::ConfigResource draw_owner() { return owner_of(client_.random().below(topic_count + 2)); }
 
   // The topics, then all brokers together, then the one broker.
-  client::ConfigOwner owner_of(std::uint64_t number) {
-    if (number < topic_count) return {client::ConfigKind::topic, topic_name(number)};
-    return {client::ConfigKind::broker, number == topic_count ? std::string() : client_.workload().node};
+  client::admin::ConfigResource owner_of(std::uint64_t number) {
+    if (number < topic_count) return {client::admin::ConfigKind::topic, topic_name(number)};
+    return {client::admin::ConfigKind::broker, number == topic_count ? std::string() : client_.workload().node};
   }
 
   // ----- Topics
 
   io::Task<void> make_topic() {
-    client::NewTopic topic{.name = topic_name(client_.random().below(topic_count)), .partitions = 1};
+    client::admin::NewTopic topic{.name = topic_name(client_.random().below(topic_count)), .partitions = 1};
     client_.workload().bounds.asked(partitions_key(topic.name), 1);
     co_await client_.create(std::move(topic));
   }
@@ -125,8 +125,9 @@ class Administrator : public io::sim::Program {
     const std::int64_t total = bounds.floor(key) + 1;
     if (total < 2 || total > partitions_max) co_return;
     bounds.asked(key, total);
-    const auto answer = co_await client::create_partitions(client_.cluster(), topic, static_cast<std::int32_t>(total));
-    const client::Certainty certainty = client::certainty_of_change(answer);
+    const auto answer =
+        co_await client::admin::create_partitions(client_.admin(), topic, static_cast<std::int32_t>(total));
+    const client::Certainty certainty = certainty_of_change(answer);
     if (certainty == client::Certainty::written) bounds.certain(key, total);
     client_.after(certainty);
   }
@@ -143,50 +144,48 @@ class Administrator : public io::sim::Program {
   // ----- Settings
 
   io::Task<void> change_setting() {
-    const client::ConfigOwner owner = draw_owner();
-    std::vector<client::ConfigChange> changes;
+    const client::admin::ConfigResource owner = draw_owner();
+    std::vector<client::admin::ConfigChange> changes;
     std::vector<Registers::Ticket> tickets;
     // Several keys of one request come into effect together, or not at all.
     const std::uint64_t count = 1 + client_.random().below(2);
     const std::uint64_t first = client_.random().next();
     for (std::uint64_t i = 0; i < count; ++i) {
-      const Setting setting = owner.kind == client::ConfigKind::topic
+      const Setting setting = owner.kind == client::admin::ConfigKind::topic
                                   ? topic_settings[(first + i) % topic_settings.size()]
                                   : broker_settings[(first + i) % broker_settings.size()];
-      client::ConfigChange change{.key = setting.key, .value = std::nullopt};
+      client::admin::ConfigChange change{.key = setting.key, .value = std::nullopt};
       if (client_.random().below(4) != 0) change.value = unique(setting.base);
       tickets.push_back(client_.workload().registers.begin_write(
           setting_key(owner, change.key), change.value.value_or(Registers::absent), client_.now()));
       changes.push_back(std::move(change));
     }
-    const auto answer = co_await client::alter_configs(client_.cluster(), owner, std::move(changes));
-    const client::Certainty certainty = client::certainty_of_change(answer);
+    const auto answer = co_await client::admin::alter_config(client_.admin(), owner, changes);
+    const client::Certainty certainty = certainty_of_change(answer);
     for (const Registers::Ticket& ticket : tickets) {
       client_.check(client_.workload().registers.end_write(ticket, certainty, client_.now()));
     }
     client_.after(certainty);
   }
 
-  io::Task<bool> read_settings(client::ConfigOwner owner) {
+  io::Task<bool> read_settings(client::admin::ConfigResource owner) {
     const Instant begin = client_.now();
     std::vector<std::string> keys;
-    if (owner.kind == client::ConfigKind::topic) {
+    if (owner.kind == client::admin::ConfigKind::topic) {
       for (const Setting& setting : topic_settings) keys.push_back(setting.key);
     } else {
       for (const Setting& setting : broker_settings) keys.push_back(setting.key);
     }
-    auto described = co_await client::describe_configs(client_.cluster(), owner, keys);
+    const client::admin::ConfigQuery query{.keys = keys};
+    auto described = co_await client::admin::describe_config(client_.admin(), owner, query);
     if (!described.has_value()) {
-      client_.after(client::Certainty::unknown);
-      co_return false;
-    }
-    if (described->code != api::ErrorCode::none) {
-      co_return described->code == api::ErrorCode::unknown_topic_or_partition;
+      if (!described.error().from_broker()) client_.after(client::Certainty::unknown);
+      co_return described.error().is(api::ErrorCode::unknown_topic_or_partition);
     }
     for (const std::string& key : keys) {
-      const auto found = described->values.find(key);
-      const bool set = found != described->values.end() && found->second.source == own_source(owner);
-      const std::string value = set ? found->second.value : std::string(Registers::absent);
+      const auto found = std::ranges::find(*described, key, &client::admin::ConfigEntry::name);
+      const bool set = found != described->end() && found->source == own_source(owner);
+      const std::string value = set ? found->value.value_or("") : std::string(Registers::absent);
       client_.check(client_.workload().registers.read(setting_key(owner, key), value, begin, client_.now()));
     }
     co_return true;
@@ -195,34 +194,34 @@ class Administrator : public io::sim::Program {
   // ----- Users
 
   io::Task<void> change_quota() {
-    client::QuotaChange change{.user = user_name(client_.random().below(user_count)),
-                               .key = quota_keys[client_.random().below(quota_keys.size())],
-                               .value = std::nullopt};
-    if (client_.random().below(4) != 0) {
-      change.value = 1e9 + static_cast<double>(client_.workload().next_unique++);
-    }
-    const std::string value = change.value.has_value() ? text_of(*change.value) : std::string(Registers::absent);
-    const Registers::Ticket ticket = client_.workload().registers.begin_write(
-        fmt::format("quota {} {}", change.user, change.key), value, client_.now());
-    const auto answer = co_await client::alter_quota(client_.cluster(), std::move(change));
-    end_write(ticket, client::certainty_of_change(answer));
+    const std::string user = user_name(client_.random().below(user_count));
+    const std::string key = quota_keys[client_.random().below(quota_keys.size())];
+    std::optional<double> quota;
+    if (client_.random().below(4) != 0) quota = 1e9 + static_cast<double>(client_.workload().next_unique++);
+    const std::string value = quota ? text_of(*quota) : std::string(Registers::absent);
+    const Registers::Ticket ticket =
+        client_.workload().registers.begin_write(fmt::format("quota {} {}", user, key), value, client_.now());
+    const client::admin::QuotaEntity entity{{"user", user}};
+    const client::admin::QuotaChanges changes{{key, quota}};
+    const auto answer = co_await client::admin::alter_quotas(client_.admin(), entity, changes);
+    end_write(ticket, certainty_of_change(answer));
   }
 
   io::Task<void> change_scram() {
-    client::ScramChange change{.user = user_name(client_.random().below(user_count)),
-                               .iterations = 0,
-                               .salt = {1, 2, 3, 4, 5, 6, 7, 8},
-                               .salted_password = std::vector<std::uint8_t>(32, 9)};
+    const std::string user = user_name(client_.random().below(user_count));
+    client::admin::ScramChange change{.mechanism = crypto::ScramMechanism::sha_256,
+                                      .iterations = 0,
+                                      .salt = {1, 2, 3, 4, 5, 6, 7, 8},
+                                      .salted_password = std::vector<std::uint8_t>(32, 9)};
     // 4,096 to 16,384 iterations are allowed: after so many writes there are no new numbers left.
     const std::uint64_t number = client_.workload().next_scram++;
     if (client_.random().below(4) != 0 && number <= 12'000)
       change.iterations = 4'096 + static_cast<std::int32_t>(number);
     const std::string value =
         change.iterations == 0 ? std::string(Registers::absent) : fmt::format("{}", change.iterations);
-    const Registers::Ticket ticket =
-        client_.workload().registers.begin_write("scram " + change.user, value, client_.now());
-    const auto answer = co_await client::alter_scram(client_.cluster(), std::move(change));
-    client::Certainty certainty = client::certainty_of_change(answer);
+    const Registers::Ticket ticket = client_.workload().registers.begin_write("scram " + user, value, client_.now());
+    const auto answer = co_await client::admin::alter_scram(client_.admin(), user, std::vector(1, change));
+    client::Certainty certainty = certainty_of_change(answer);
     end_write(ticket, certainty);
   }
 
@@ -234,12 +233,14 @@ class Administrator : public io::sim::Program {
   io::Task<bool> read_quotas(std::uint64_t number) {
     const std::string user = user_name(number);
     const Instant begin = client_.now();
-    const auto described = co_await client::describe_quotas(client_.cluster(), user);
-    if (!described.has_value() || described->code != api::ErrorCode::none) co_return unanswered(described);
+    const client::admin::QuotaEntity entity{{"user", user}};
+    const auto described = co_await client::admin::describe_quotas(client_.admin(), entity);
+    if (!described) co_return unanswered(described);
+    std::map<std::string, double> quotas;
+    for (const auto& entry : *described) quotas.insert(entry.quotas.begin(), entry.quotas.end());
     for (const char* key : quota_keys) {
-      const auto found = described->values.find(key);
-      const std::string value =
-          found == described->values.end() ? std::string(Registers::absent) : text_of(found->second);
+      const auto found = quotas.find(key);
+      const std::string value = found == quotas.end() ? std::string(Registers::absent) : text_of(found->second);
       client_.check(
           client_.workload().registers.read(fmt::format("quota {} {}", user, key), value, begin, client_.now()));
     }
@@ -249,10 +250,13 @@ class Administrator : public io::sim::Program {
   io::Task<bool> read_scram(std::uint64_t number) {
     const std::string user = user_name(number);
     const Instant begin = client_.now();
-    const auto described = co_await client::describe_scram(client_.cluster(), user);
-    if (!described.has_value() || described->code != api::ErrorCode::none) co_return unanswered(described);
-    const std::string value =
-        described->iterations == 0 ? std::string(Registers::absent) : fmt::format("{}", described->iterations);
+    const auto described = co_await client::admin::describe_scram(client_.admin(), std::vector(1, user));
+    if (!described) co_return unanswered(described);
+    std::string value(Registers::absent);
+    for (const auto& [name, credentials] : *described) {
+      if (!credentials) co_return false;
+      for (const auto& credential : *credentials) value = fmt::format("{}", credential.iterations);
+    }
     client_.check(client_.workload().registers.read("scram " + user, value, begin, client_.now()));
     co_return true;
   }
@@ -260,9 +264,8 @@ class Administrator : public io::sim::Program {
   // True when there is nothing to wait for: this node does not have the API.
   template <class Answer>
   bool unanswered(const Answer& answer) {
-    if (answer.has_value()) return false;
-    const client::ClientError& error = answer.error();
-    if (error.origin == client::ClientError::Origin::link && error.link == link::LinkError::unsupported) return true;
+    if (answer.error().from_broker()) return false;
+    if (answer.error().is_unsupported()) return true;
     client_.cluster().disconnect();
     return false;
   }

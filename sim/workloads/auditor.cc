@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/admin/admin.h"
 #include "client/producer/producer.h"
+#include "workloads/admin_calls.h"
 #include "workloads/reading.h"
 #include "workloads/workload.h"
 

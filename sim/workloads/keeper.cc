@@ -50,7 +50,7 @@ class Keeper : public io::sim::Program {
     client_.tasks().spawn(run());
   }
 
-  client::NewTopic settings() {
+  client::admin::NewTopic settings() {
     return {.name = topic_,
             .partitions = 1,
             .replication_factor = client_.workload().replication,
@@ -85,20 +85,20 @@ class Keeper : public io::sim::Program {
 
   // What coordinators write is compacted after a few minutes at best: here it shall be in time.
   io::Task<void> compact_soon(std::string topic) {
-    std::vector<client::ConfigChange> changes;
+    std::vector<client::admin::ConfigChange> changes;
     changes.push_back({.key = "internal.segment.bytes", .value = fmt::format("{}", segment_bytes_)});
     changes.push_back({.key = "min.cleanable.dirty.ratio", .value = "0.2"});
     changes.push_back({.key = "file.delete.delay.ms", .value = "0"});
-    const client::ConfigOwner owner{client::ConfigKind::topic, topic};
-    const auto answer = co_await client::alter_configs(client_.cluster(), owner, std::move(changes));
-    const client::Certainty certainty = client::certainty_of_change(answer);
+    const client::admin::ConfigResource owner{client::admin::ConfigKind::topic, topic};
+    const auto answer = co_await client::admin::alter_config(client_.admin(), owner, changes);
+    const client::Certainty certainty = certainty_of_change(answer);
     if (certainty == client::Certainty::written) coordinators_topics_.pop_back();
     client_.after(certainty);
   }
 
   io::Task<bool> is_there() {
     if (!there_) {
-      client::NewTopic topic = settings();
+      client::admin::NewTopic topic = settings();
       co_await client_.create(std::move(topic));
     }
     const TopicSight sight = co_await client_.look_at(topic_);

@@ -48,7 +48,7 @@ class Limiter : public io::sim::Program {
 
   io::Task<bool> topic_is_there() {
     if (there_) co_return true;
-    client::NewTopic topic{.name = topic_, .partitions = 1};
+    client::admin::NewTopic topic{.name = topic_, .partitions = 1};
     co_await client_.create(std::move(topic));
     const TopicSight sight = co_await client_.look_at(topic_);
     there_ = sight.exists();
@@ -57,11 +57,12 @@ class Limiter : public io::sim::Program {
 
   io::Task<void> change() {
     const std::int64_t bytes = client_.random().between(2'000, 20'000);
-    std::vector<client::ConfigChange> changes(1, {.key = "max.message.bytes", .value = fmt::format("{}", bytes)});
-    const client::ConfigOwner owner{client::ConfigKind::topic, topic_};
+    std::vector<client::admin::ConfigChange> changes(1,
+                                                     {.key = "max.message.bytes", .value = fmt::format("{}", bytes)});
+    const client::admin::ConfigResource owner{client::admin::ConfigKind::topic, topic_};
     doubtful_.push_back({bytes, Instant::never()});
-    const auto answer = co_await client::alter_configs(client_.cluster(), owner, std::move(changes));
-    const client::Certainty certainty = client::certainty_of_change(answer);
+    const auto answer = co_await client::admin::alter_config(client_.admin(), owner, changes);
+    const client::Certainty certainty = certainty_of_change(answer);
     if (certainty != client::Certainty::unknown) doubtful_.pop_back();
     if (certainty == client::Certainty::written) {
       certain_ = bytes;

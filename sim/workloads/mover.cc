@@ -23,7 +23,12 @@ class Mover : public io::sim::Program {
   }
 
  private:
-  using Moves = std::vector<client::LogMove>;
+  struct LogMove {
+    std::string topic;
+    std::int32_t partition = 0;
+    std::string directory;
+  };
+  using Moves = std::vector<LogMove>;
 
   io::Task<void> run() {
     while (client_.writing()) {
@@ -50,7 +55,7 @@ class Mover : public io::sim::Program {
 
   // False when nobody answered.
   io::Task<bool> look() {
-    const auto described = co_await client::describe_log_dirs(client_.cluster());
+    const auto described = co_await client::admin::describe_log_dirs(client_.admin(), no_node);
     if (!described.has_value()) {
       client_.after(client::Certainty::unknown);
       co_return false;
@@ -60,20 +65,22 @@ class Mover : public io::sim::Program {
     if (wrong.has_value()) co_return false;
     logs_ = whereabouts_in(*described);
     directories_.clear();
-    for (const client::DescribedDirectory& directory : *described) directories_.push_back(directory.path);
+    for (const client::admin::DescribedDirectory& directory : *described) directories_.push_back(directory.path);
     co_return !directories_.empty();
   }
 
   io::Task<void> ask(Moves moves) {
-    const auto codes = co_await client::move_logs(client_.cluster(), moves);
-    if (!codes.has_value()) {
-      client_.after(client::Certainty::unknown);
-      co_return;
+    std::map<client::GroupPartition, std::string> targets;
+    for (const LogMove& move : moves) targets[{move.topic, move.partition}] = move.directory;
+    const auto results = co_await client::admin::move_logs(client_.admin(), no_node, targets);
+    for (const LogMove& move : moves) {
+      const client::admin::Status& status = results.at({move.topic, move.partition});
+      if (!status && !status.error().from_broker()) co_return client_.after(client::Certainty::unknown);
+      check_answer(move, status ? api::ErrorCode::none : status.error().cause.code);
     }
-    for (std::size_t i = 0; i < moves.size(); ++i) check_answer(moves[i], (*codes)[i]);
   }
 
-  void check_answer(const client::LogMove& move, api::ErrorCode code) {
+  void check_answer(const LogMove& move, api::ErrorCode code) {
     using api::ErrorCode;
     if (code == ErrorCode::none) client_.workload().history->count_acknowledged();
     const bool is_known = move.directory != no_directory;
@@ -128,7 +135,7 @@ class Mover : public io::sim::Program {
   // Topics that recreators and changers make are gone at any time.
   bool stays(const std::string& topic) const { return topic.starts_with('t') || topic.starts_with('d'); }
 
-  static client::LogMove move_to(const Place& place, const std::string& directory) {
+  static LogMove move_to(const Place& place, const std::string& directory) {
     return {.topic = place.topic, .partition = place.partition, .directory = directory};
   }
 

@@ -18,13 +18,13 @@ constexpr int idle_polls_max = 12;
 
 }  // namespace
 
-OwnLog::OwnLog(AdminClient& client, client::NewTopic topic) : client_(&client), topic_(std::move(topic)) {
+OwnLog::OwnLog(AdminClient& client, client::admin::NewTopic topic) : client_(&client), topic_(std::move(topic)) {
   topic_.partitions = 1;
 }
 
 io::Task<bool> OwnLog::is_there() {
   if (!there_) {
-    client::NewTopic topic = topic_;
+    client::admin::NewTopic topic = topic_;
     co_await client_->create(std::move(topic));
   }
   const TopicSight sight = co_await client_->look_at(topic_.name);

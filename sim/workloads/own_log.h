@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "client/admin/admin.h"
+#include "workloads/admin_calls.h"
 #include "workloads/admin_client.h"
 
 namespace highwater::sim {
@@ -14,7 +14,7 @@ namespace highwater::sim {
 class OwnLog {
  public:
   // One partition. `client` may be made later, and outlives every call.
-  OwnLog(AdminClient& client, client::NewTopic topic);
+  OwnLog(AdminClient& client, client::admin::NewTopic topic);
   virtual ~OwnLog() = default;
   OwnLog(const OwnLog&) = delete;
   OwnLog& operator=(const OwnLog&) = delete;
@@ -47,7 +47,7 @@ class OwnLog {
   void compare(const std::map<Offset, Sent>& expected, const std::map<Offset, std::string>& found, Offset from);
 
   AdminClient* client_;
-  client::NewTopic topic_;
+  client::admin::NewTopic topic_;
   bool there_ = false;
   std::uint64_t next_number_ = 0;
   std::uint64_t bytes_in_doubt_ = 0;

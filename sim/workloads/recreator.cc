@@ -87,7 +87,8 @@ class Recreator : public io::sim::Program {
   }
 
   io::Task<void> make(Name& name) {
-    client::NewTopic topic{.name = name.text, .partitions = 1 + static_cast<std::int32_t>(client_.random().below(2))};
+    client::admin::NewTopic topic{.name = name.text,
+                                  .partitions = 1 + static_cast<std::int32_t>(client_.random().below(2))};
     Creation creation{.begun = client_.now(), .setting = std::nullopt};
     if (client_.random().below(2) == 0) {
       creation.setting = fmt::format("{}", 500'000'000 + client_.workload().next_unique++);
@@ -116,13 +117,14 @@ class Recreator : public io::sim::Program {
 
   // A topic has the settings of its own creation, and none of an older topic of the same name.
   io::Task<void> check_setting(Name& name, Creation creation) {
-    const client::ConfigOwner owner{client::ConfigKind::topic, name.text};
+    const client::admin::ConfigResource owner{client::admin::ConfigKind::topic, name.text};
     const std::vector<std::string> keys(1, marked_setting);
-    const auto described = co_await client::describe_configs(client_.cluster(), owner, keys);
-    if (!described.has_value() || described->code != api::ErrorCode::none) co_return;
-    const auto found = described->values.find(marked_setting);
-    const bool set = found != described->values.end() && found->second.source == api::ConfigSource::topic;
-    const std::string is = set ? found->second.value : "the default";
+    const client::admin::ConfigQuery query{.keys = keys};
+    const auto described = co_await client::admin::describe_config(client_.admin(), owner, query);
+    if (!described.has_value()) co_return;
+    const auto found = std::ranges::find(*described, marked_setting, &client::admin::ConfigEntry::name);
+    const bool set = found != described->end() && found->source == api::ConfigSource::topic;
+    const std::string is = set ? found->value.value_or("") : "the default";
     const std::string was_asked = creation.setting.value_or("the default");
     if (is == was_asked) co_return;
     client_.check(fmt::format("topic {} was made with {} {}, and has {}", name.text, marked_setting, was_asked, is));

@@ -96,7 +96,7 @@ class Transactor : public io::sim::Program {
   io::Task<bool> topics_are_there() {
     for (const char* topic : topics) {
       if (made_.contains(topic)) continue;
-      client::NewTopic wanted{.name = topic, .partitions = partitions, .configs = {}};
+      client::admin::NewTopic wanted{.name = topic, .partitions = partitions, .configs = {}};
       co_await client_.create(std::move(wanted));
       const TopicSight sight = co_await client_.look_at(topic);
       if (sight.exists()) made_.insert(topic);

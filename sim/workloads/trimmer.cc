@@ -46,19 +46,19 @@ class Trimmer : public io::sim::Program, private OwnLog {
     if (last <= floor) co_return;
     const Offset target = client_.random().between(floor, last);
     bounds.asked(start_key(), target);
-    const client::RecordsToDelete records{.topic = topic(), .partition = 0, .offset = target};
-    const auto answer = co_await client::delete_records(client_.cluster(), records);
-    if (!answer.has_value()) {
-      if (answer.error().link != link::LinkError::unsupported) client_.after(client::Certainty::unknown);
+    const std::map<client::GroupPartition, Offset> below{{{topic(), 0}, target}};
+    const auto start = co_await client::admin::single(
+        client::admin::delete_records(client_.admin(), below, client::admin::Leaderless::fail));
+    if (!start) {
+      if (!start.error().from_broker() && !start.error().is_unsupported()) client_.after(client::Certainty::unknown);
       co_return;
     }
-    if (answer->code != api::ErrorCode::none) co_return;
     client_.workload().history->count_acknowledged();
-    if (answer->log_start < target) {
-      client_.check(fmt::format("{}: records below {} were deleted, the log is said to start at {}", topic(), target,
-                                answer->log_start));
+    if (*start < target) {
+      client_.check(
+          fmt::format("{}: records below {} were deleted, the log is said to start at {}", topic(), target, *start));
     }
-    client_.check(bounds.read(start_key(), answer->log_start, floor));
+    client_.check(bounds.read(start_key(), *start, floor));
   }
 
   AdminClient client_;  // last: its frames use all of the above

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/admin/admin.h"
 #include "client/producer/producer.h"
+#include "workloads/admin_calls.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {
@@ -79,13 +79,12 @@ class Writer : public io::sim::Program {
     }
     for (const auto& [name, count] : partitions) {
       for (bool there = false; !there && workload_->writing;) {
-        client::NewTopic topic{.name = name, .partitions = count, .replication_factor = workload_->replication};
-        const auto made = co_await client::create_topic(cluster_, std::move(topic), 5'000);
-        if (made.has_value() && made->code == api::ErrorCode::none) {
-          workload_->history->topic_created(name, made->id);
+        client::admin::NewTopic topic{.name = name, .partitions = count, .replication_factor = workload_->replication};
+        const auto made = co_await client::admin::create_topic(single_attempt(cluster_, 5'000), topic);
+        if (made.has_value()) {
+          workload_->history->topic_created(name, *made);
         }
-        there = made.has_value() &&
-                (made->code == api::ErrorCode::none || made->code == api::ErrorCode::topic_already_exists);
+        there = made.has_value() || made.error().is(api::ErrorCode::topic_already_exists);
         if (!there) co_await reactor_->sleep_until(reactor_->now() + create_pause);
       }
     }
@@ -149,17 +148,17 @@ class TopicChanger : public io::sim::Program {
   }
 
   io::Task<void> create(std::string name) {
-    client::NewTopic topic{.name = name, .partitions = 1 + static_cast<std::int32_t>(random_.below(3))};
-    const auto made = co_await client::create_topic(cluster_, std::move(topic), 2'000);
-    if (!made.has_value()) co_return cluster_.disconnect();
-    if (made->code == api::ErrorCode::none) workload_->history->topic_created(name, made->id);
+    client::admin::NewTopic topic{.name = name, .partitions = 1 + static_cast<std::int32_t>(random_.below(3))};
+    const auto made = co_await client::admin::create_topic(single_attempt(cluster_, 2'000), topic);
+    if (!made && !made.error().from_broker()) co_return cluster_.disconnect();
+    if (made) workload_->history->topic_created(name, *made);
   }
 
   io::Task<void> remove(std::string name) {
     workload_->history->topic_deletion_asked(name);
-    const auto removed = co_await client::delete_topic(cluster_, name, 2'000);
-    if (!removed.has_value()) co_return cluster_.disconnect();
-    if (removed->code == api::ErrorCode::none) workload_->history->topic_deleted(name);
+    const auto removed = co_await client::admin::delete_topic(single_attempt(cluster_, 2'000), name);
+    if (!removed && !removed.error().from_broker()) co_return cluster_.disconnect();
+    if (removed) workload_->history->topic_deleted(name);
   }
 
   io::sim::SimReactor* reactor_;

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/admin.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
 #include "foundation/wire/reader.h"

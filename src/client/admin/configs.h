@@ -1,45 +1,57 @@
-// Calls that change and describe dynamic configuration (KIP-133, KIP-339), each tried once.
+// Admin calls about the configuration of topics, brokers, groups and client metrics (KIP-133, KIP-339, KIP-1142).
 #pragma once
 
-#include <cstdint>
-#include <map>
-#include <optional>
-#include <string>
-#include <vector>
+#include <set>
 
-#include "client/cluster/cluster.h"
+#include "client/admin/client.h"
 #include "protocol/api/config_source.h"
 
-namespace highwater::client {
+namespace highwater::client::admin {
 
 // The numbers of Kafka's ConfigResource.Type.
-enum class ConfigKind : std::int8_t { topic = 2, broker = 4 };
+enum class ConfigKind : std::int8_t { topic = 2, broker = 4, broker_logger = 8, client_metrics = 16, group = 32 };
 
-struct ConfigOwner {
+struct ConfigResource {
   ConfigKind kind = ConfigKind::topic;
-  std::string name;  // of the topic, or the broker's number; empty for the cluster's default of brokers
+  std::string name;  // empty: the default of all brokers
+
+  auto operator<=>(const ConfigResource&) const = default;
 };
+
+struct ConfigEntry {
+  struct Synonym {
+    std::string name;
+    std::optional<std::string> value;
+    api::ConfigSource source = api::ConfigSource::by_default;
+  };
+  std::string name;
+  std::optional<std::string> value;
+  api::ConfigSource source = api::ConfigSource::by_default;
+  bool sensitive = false;
+  bool read_only = false;
+  std::vector<Synonym> synonyms;
+};
+using ConfigEntries = std::vector<ConfigEntry>;  // sorted by name
+
+struct ConfigQuery {
+  std::vector<std::string> keys;  // empty: all
+  bool with_synonyms = false;
+};
+
+io::Task<Results<ConfigResource, ConfigEntries>> describe_configs(Client client, std::set<ConfigResource> resources,
+                                                                  ConfigQuery query = {});
+
+io::Task<Result<ConfigEntries>> describe_config(Client client, const ConfigResource& resource, ConfigQuery query = {});
 
 struct ConfigChange {
   std::string key;
-  std::optional<std::string> value;  // nothing: the key is deleted
+  std::optional<std::string> value;  // no value deletes the key
 };
 
-struct ConfigValue {
-  std::string value;
-  api::ConfigSource source = api::ConfigSource::by_default;
-};
+// Applies all changes or none.
+io::Task<Status> alter_config(Client client, const ConfigResource& resource, const std::vector<ConfigChange>& changes);
 
-// What the broker says of the resource; none when all changes were made.
-io::Task<ClientResult<api::ErrorCode>> alter_configs(Cluster& cluster, ConfigOwner owner,
-                                                     std::vector<ConfigChange> changes);
+// Sorted by name.
+io::Task<Result<std::vector<std::string>>> list_config_resources(Client client, ConfigKind kind);
 
-struct DescribedConfigs {
-  api::ErrorCode code = api::ErrorCode::none;
-  std::map<std::string, ConfigValue> values;
-};
-// Empty keys: all of them.
-io::Task<ClientResult<DescribedConfigs>> describe_configs(Cluster& cluster, ConfigOwner owner,
-                                                          std::vector<std::string> keys);
-
-}  // namespace highwater::client
+}  // namespace highwater::client::admin

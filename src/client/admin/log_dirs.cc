@@ -1,73 +1,55 @@
 #include "client/admin/log_dirs.h"
 
-#include <map>
-#include <utility>
-
-#include "link/call.h"
+#include "client/admin/call.h"
 #include "protocol/messages/alter_replica_log_dirs_request.h"
 #include "protocol/messages/alter_replica_log_dirs_response.h"
 #include "protocol/messages/describe_log_dirs_request.h"
 #include "protocol/messages/describe_log_dirs_response.h"
 
-namespace highwater::client {
+namespace highwater::client::admin {
 
-namespace {
-
-messages::AlterReplicaLogDirsRequest request_of(const std::vector<LogMove>& moves) {
-  messages::AlterReplicaLogDirsRequest request;
-  std::map<std::string, std::map<std::string, std::vector<std::int32_t>>> by_directory;
-  for (const LogMove& move : moves) by_directory[move.directory][move.topic].push_back(move.partition);
-  for (const auto& [path, topics] : by_directory) {
-    messages::AlterReplicaLogDirsRequest::AlterReplicaLogDir directory;
-    directory.path = wire::Text(path);
-    for (const auto& [topic, partitions] : topics) directory.topics.push_back({wire::Text(topic), partitions});
-    request.dirs.push_back(std::move(directory));
-  }
-  return request;
-}
-
-}  // namespace
-
-io::Task<ClientResult<std::vector<api::ErrorCode>>> move_logs(Cluster& cluster, std::vector<LogMove> moves) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
-  messages::AlterReplicaLogDirsRequest request = request_of(moves);
-  const link::CallOptions options;
-  auto answer = co_await link::call<messages::AlterReplicaLogDirsResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  std::map<std::pair<std::string, std::int32_t>, api::ErrorCode> told;
-  for (const auto& topic : answer->value.results)
-    for (const auto& [index, error] : topic.partitions)
-      told[std::pair{topic.topic_name.str(), index}] = api::error_from_wire(error);
-  std::vector<api::ErrorCode> codes;
-  for (const LogMove& move : moves) {
-    const auto found = told.find(std::pair{move.topic, move.partition});
-    if (found == told.end()) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-    codes.push_back(found->second);
-  }
-  co_return ClientResult<std::vector<api::ErrorCode>>(std::move(codes));
-}
-
-io::Task<ClientResult<std::vector<DescribedDirectory>>> describe_log_dirs(Cluster& cluster) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
+io::Task<Result<std::vector<DescribedDirectory>>> describe_log_dirs(Client client, NodeId broker,
+                                                                    const Partitions& partitions) {
+  using Directories = std::vector<DescribedDirectory>;
   messages::DescribeLogDirsRequest request;
-  request.topics.reset();
-  const link::CallOptions options;
-  auto answer = co_await link::call<messages::DescribeLogDirsResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  const api::ErrorCode error = api::error_from_wire(answer->value.error_code);
-  if (error != api::ErrorCode::none) co_return std::unexpected(ClientError::of(error));
-  std::vector<DescribedDirectory> directories;
-  for (const auto& result : answer->value.results) {
-    DescribedDirectory directory{.path = result.log_dir.str(), .code = api::error_from_wire(result.error_code)};
-    for (const auto& topic : result.topics)
-      for (const auto& log : topic.partitions)
-        directory.logs.push_back({topic.name.str(), log.partition_index, log.partition_size, log.offset_lag,
-                                  log.is_future_key ? LogPlace::future : LogPlace::current});
-    directories.push_back(std::move(directory));
-  }
-  co_return ClientResult<std::vector<DescribedDirectory>>(std::move(directories));
+  if (partitions.empty()) request.topics.reset();
+  for (const auto& [topic, index] : partitions) topic_entry(*request.topics, topic).partitions.push_back(index);
+  const auto parse = [](const auto& response, NodeId) {
+    Directories directories;
+    for (const auto& one : response.results) {
+      directories.push_back(
+          {one.log_dir.str(), api::error_from_wire(one.error_code), {}, one.total_bytes, one.usable_bytes});
+      for (const auto& topic : one.topics)
+        for (const auto& log : topic.partitions)
+          directories.back().logs.push_back({topic.name.str(), log.partition_index, log.partition_size, log.offset_lag,
+                                             log.is_future_key ? LogPlace::future : LogPlace::current});
+    }
+    return unless_failed(response, std::move(directories));
+  };
+  return call<messages::DescribeLogDirsResponse, Directories>(client, Target::node(broker), std::move(request), parse);
 }
 
-}  // namespace highwater::client
+io::Task<Results<Partition>> move_logs(Client client, NodeId broker,
+                                       const std::map<Partition, std::string>& directories) {
+  const auto build = [directories](const Partitions& pending) {
+    std::map<std::string, Partitions> by_directory;
+    for (const Partition& partition : pending) by_directory[directories.at(partition)].insert(partition);
+    messages::AlterReplicaLogDirsRequest request;
+    for (const auto& [path, partitions] : by_directory) {
+      auto& directory = request.dirs.emplace_back();
+      directory.path = path;
+      for (const auto& [topic, index] : partitions) topic_entry(directory.topics, topic).partitions.push_back(index);
+    }
+    return request;
+  };
+  const auto parse = [](const auto& response, NodeId) {
+    Results<Partition> results;
+    for (const auto& topic : response.results)
+      for (const auto& one : topic.partitions) results[{topic.topic_name.str(), one.partition_index}] = status_of(one);
+    return results;
+  };
+  return call_batch<messages::AlterReplicaLogDirsResponse>(client, Target::node(broker), keys_of(directories), build,
+                                                           parse);
+}
+
+}  // namespace highwater::client::admin

@@ -1,23 +1,11 @@
-// Calls about the log directories of the node that answers (KIP-113), each tried once.
+// Admin calls about the log directories of one broker (KIP-113). no_node means any broker.
 #pragma once
 
-#include <cstdint>
-#include <string>
-#include <vector>
+#include "client/admin/client.h"
 
-#include "client/cluster/cluster.h"
+namespace highwater::client::admin {
 
-namespace highwater::client {
-
-struct LogMove {
-  std::string topic;
-  std::int32_t partition = 0;
-  std::string directory;
-};
-// What the node says of each, in their order. A partition may be named once.
-io::Task<ClientResult<std::vector<api::ErrorCode>>> move_logs(Cluster& cluster, std::vector<LogMove> moves);
-
-enum class LogPlace : std::uint8_t { current, future };  // where it is, or where it is copied to
+enum class LogPlace : std::uint8_t { current, future };  // a future log is the destination of a move
 
 struct DescribedLog {
   std::string topic;
@@ -31,8 +19,16 @@ struct DescribedDirectory {
   std::string path;
   api::ErrorCode code = api::ErrorCode::none;
   std::vector<DescribedLog> logs;
+  std::int64_t total_bytes = -1;  // -1: unknown
+  std::int64_t usable_bytes = -1;
 };
-// All logs of all directories.
-io::Task<ClientResult<std::vector<DescribedDirectory>>> describe_log_dirs(Cluster& cluster);
 
-}  // namespace highwater::client
+// Empty `partitions`: all logs.
+io::Task<Result<std::vector<DescribedDirectory>>> describe_log_dirs(Client client, NodeId broker,
+                                                                    const Partitions& partitions = {});
+
+// Starts moving each log to its directory.
+io::Task<Results<Partition>> move_logs(Client client, NodeId broker,
+                                       const std::map<Partition, std::string>& directories);
+
+}  // namespace highwater::client::admin

@@ -1,6 +1,7 @@
 #include "client/admin/users.h"
 
-#include "link/call.h"
+#include "client/admin/call.h"
+#include "foundation/crypto/secrets.h"
 #include "protocol/messages/alter_client_quotas_request.h"
 #include "protocol/messages/alter_client_quotas_response.h"
 #include "protocol/messages/alter_user_scram_credentials_request.h"
@@ -10,88 +11,84 @@
 #include "protocol/messages/describe_user_scram_credentials_request.h"
 #include "protocol/messages/describe_user_scram_credentials_response.h"
 
-namespace highwater::client {
+namespace highwater::client::admin {
 
-namespace {
-
-constexpr std::int8_t scram_sha_256 = 1;
-constexpr std::int8_t match_exact = 0;
-
-}  // namespace
-
-io::Task<ClientResult<api::ErrorCode>> alter_quota(Cluster& cluster, QuotaChange change) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
-  messages::AlterClientQuotasRequest request;
-  messages::AlterClientQuotasRequest::EntryData entry;
-  entry.entity.push_back({.entity_type = "user", .entity_name = wire::Text(change.user)});
-  entry.ops.push_back({.key = change.key, .value = change.value.value_or(0), .remove = !change.value.has_value()});
-  request.entries.push_back(std::move(entry));
-  const link::CallOptions options;
-  auto answer = co_await link::call<messages::AlterClientQuotasResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  if (answer->value.entries.size() != 1) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-  co_return ClientResult<api::ErrorCode>(api::error_from_wire(answer->value.entries[0].error_code));
-}
-
-io::Task<ClientResult<DescribedQuotas>> describe_quotas(Cluster& cluster, std::string user) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
+io::Task<Result<std::vector<QuotaEntry>>> describe_quotas(Client client, const QuotaEntity& entity,
+                                                          const std::vector<std::string>& any_name_types) {
+  constexpr std::int8_t exact = 0, by_default = 1, any = 2;
   messages::DescribeClientQuotasRequest request;
-  request.components.push_back({.entity_type = "user", .match_type = match_exact, .match = wire::Text(user)});
   request.strict = true;
-  const link::CallOptions options;
-  auto answer = co_await link::call<messages::DescribeClientQuotasResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  DescribedQuotas described{.code = api::error_from_wire(answer->value.error_code), .values = {}};
-  if (answer->value.entries.has_value()) {
-    for (const auto& entry : *answer->value.entries) {
-      for (const auto& value : entry.values) described.values[value.key.str()] = value.value;
+  for (const auto& [type, name] : entity)
+    request.components.push_back({type, name ? exact : by_default, to_wire(name)});
+  for (const std::string& type : any_name_types) request.components.push_back({type, any, std::nullopt});
+  const auto parse = [](const auto& response, NodeId) {
+    std::vector<QuotaEntry> entries;
+    if (response.entries) {
+      for (const auto& one : *response.entries) {
+        QuotaEntry& entry = entries.emplace_back();
+        for (const auto& part : one.entity) entry.entity[part.entity_type.str()] = from_wire(part.entity_name);
+        for (const auto& value : one.values) entry.quotas[value.key.str()] = value.value;
+      }
     }
-  }
-  co_return ClientResult<DescribedQuotas>(std::move(described));
+    return unless_failed(response, std::move(entries));
+  };
+  return call<messages::DescribeClientQuotasResponse, std::vector<QuotaEntry>>(client, Target::any_broker(),
+                                                                               std::move(request), parse);
 }
 
-io::Task<ClientResult<api::ErrorCode>> alter_scram(Cluster& cluster, ScramChange change) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
-  messages::AlterUserScramCredentialsRequest request;
-  if (change.iterations == 0) {
-    request.deletions.push_back({.name = change.user, .mechanism = scram_sha_256});
-  } else {
-    request.upsertions.push_back({.name = change.user,
-                                  .mechanism = scram_sha_256,
-                                  .iterations = change.iterations,
-                                  .salt = wire::Blob(change.salt),
-                                  .salted_password = wire::Blob(change.salted_password)});
-  }
-  const link::CallOptions options;
-  auto answer = co_await link::call<messages::AlterUserScramCredentialsResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  if (answer->value.results.size() != 1) co_return std::unexpected(ClientError::of(link::LinkError::malformed));
-  co_return ClientResult<api::ErrorCode>(api::error_from_wire(answer->value.results[0].error_code));
+io::Task<Status> alter_quotas(Client client, const QuotaEntity& entity, const QuotaChanges& changes) {
+  messages::AlterClientQuotasRequest request;
+  auto& entry = request.entries.emplace_back();
+  for (const auto& [type, name] : entity) entry.entity.push_back({type, to_wire(name)});
+  for (const auto& [key, value] : changes)
+    entry.ops.push_back({.key = key, .value = value.value_or(0), .remove = !value});
+  const auto parse = [](const auto& response, NodeId) { return status_of_single(response.entries); };
+  return call<messages::AlterClientQuotasResponse>(client, Target::any_broker(), std::move(request), parse);
 }
 
-io::Task<ClientResult<DescribedScram>> describe_scram(Cluster& cluster, std::string user) {
-  auto channel = co_await cluster.any_channel();
-  if (!channel.has_value()) co_return std::unexpected(channel.error());
+io::Task<Result<ScramUsers>> describe_scram(Client client, const std::vector<std::string>& users) {
   messages::DescribeUserScramCredentialsRequest request;
-  request.users->push_back({.name = wire::Text(user)});
-  const link::CallOptions options;
-  auto answer =
-      co_await link::call<messages::DescribeUserScramCredentialsResponse>(*channel, std::move(request), options);
-  if (!answer.has_value()) co_return std::unexpected(ClientError::of(answer.error()));
-  DescribedScram described{.code = api::error_from_wire(answer->value.error_code)};
-  if (described.code == api::ErrorCode::none && answer->value.results.size() == 1) {
-    const auto& result = answer->value.results[0];
-    described.code = api::error_from_wire(result.error_code);
-    for (const auto& info : result.credential_infos) {
-      if (info.mechanism == scram_sha_256) described.iterations = info.iterations;
+  for (const std::string& user : users) request.users->push_back({wire::Text(user)});
+  const auto parse = [](const auto& response, NodeId) {
+    ScramUsers results;
+    for (const auto& one : response.results) {
+      if (api::error_from_wire(one.error_code) == api::ErrorCode::resource_not_found) continue;
+      std::vector<ScramInfo> infos;
+      for (const auto& info : one.credential_infos)
+        infos.push_back({crypto::scram_mechanism(info.mechanism), info.iterations});
+      results[one.user.str()] = unless_failed(one, std::move(infos));
     }
-  }
-  // Nothing about this user is an answer too.
-  if (described.code == api::ErrorCode::resource_not_found) described.code = api::ErrorCode::none;
-  co_return ClientResult<DescribedScram>(described);
+    return unless_failed(response, std::move(results));
+  };
+  return call<messages::DescribeUserScramCredentialsResponse, ScramUsers>(client, Target::any_broker(),
+                                                                          std::move(request), parse);
 }
 
-}  // namespace highwater::client
+ScramChange scram_password(crypto::ScramMechanism mechanism, std::string_view password, std::int32_t iterations) {
+  constexpr std::size_t salt_bytes = 24;
+  const std::string random = crypto::secure_random(salt_bytes);
+  const std::vector<std::uint8_t> salt(random.begin(), random.end());
+  return {mechanism, iterations, salt, crypto::scram_salted_password(mechanism, password, salt, iterations)};
+}
+
+io::Task<Status> alter_scram(Client client, const std::string& user, const std::vector<ScramChange>& changes) {
+  messages::AlterUserScramCredentialsRequest request;
+  for (const ScramChange& change : changes) {
+    const auto mechanism = static_cast<std::int8_t>(change.mechanism);
+    if (change.iterations == 0) {
+      request.deletions.push_back({user, mechanism});
+    } else {
+      request.upsertions.push_back(
+          {user, mechanism, change.iterations, wire::Blob(change.salt), wire::Blob(change.salted_password)});
+    }
+  }
+  const auto parse = [](const auto& response, NodeId) -> Status {
+    if (response.results.empty()) return malformed();
+    for (const auto& one : response.results)
+      if (const Status status = status_of(one); !status) return status;
+    return {};
+  };
+  return call<messages::AlterUserScramCredentialsResponse>(client, Target::controller(), std::move(request), parse);
+}
+
+}  // namespace highwater::client::admin

@@ -1,48 +1,49 @@
-// Calls that change and describe what a cluster keeps about users: quotas (KIP-546) and SCRAM credentials (KIP-554).
-// Each is tried once.
+// Admin calls about client quotas (KIP-546) and SCRAM credentials (KIP-554).
 #pragma once
 
-#include <cstdint>
-#include <map>
-#include <optional>
-#include <string>
-#include <vector>
+#include <string_view>
 
-#include "client/cluster/cluster.h"
+#include "client/admin/client.h"
+#include "foundation/crypto/scram.h"
 
-namespace highwater::client {
+namespace highwater::client::admin {
 
-// One quota of one user; no value removes it.
-struct QuotaChange {
-  std::string user;
-  std::string key;
-  std::optional<double> value;
+// Names by entity type ("user", "client-id", "ip"). No name means the default entity.
+using QuotaEntity = std::map<std::string, std::optional<std::string>>;
+
+struct QuotaEntry {
+  QuotaEntity entity;
+  std::map<std::string, double> quotas;
 };
 
-io::Task<ClientResult<api::ErrorCode>> alter_quota(Cluster& cluster, QuotaChange change);
+// The entities that consist of exactly `entity` and of any name for each of `any_name_types`.
+io::Task<Result<std::vector<QuotaEntry>>> describe_quotas(Client client, const QuotaEntity& entity,
+                                                          const std::vector<std::string>& any_name_types = {});
 
-// All quotas of exactly this user, by key.
-struct DescribedQuotas {
-  api::ErrorCode code = api::ErrorCode::none;
-  std::map<std::string, double> values;
+// Keys and their new values. No value removes the quota.
+using QuotaChanges = std::vector<std::pair<std::string, std::optional<double>>>;
+
+io::Task<Status> alter_quotas(Client client, const QuotaEntity& entity, const QuotaChanges& changes);
+
+struct ScramInfo {
+  std::optional<crypto::ScramMechanism> mechanism;  // no value: unknown to this client
+  std::int32_t iterations = 0;
 };
-io::Task<ClientResult<DescribedQuotas>> describe_quotas(Cluster& cluster, std::string user);
+using ScramUsers = Results<std::string, std::vector<ScramInfo>>;
 
-// SCRAM-SHA-256 credentials of one user.
+// Empty `users`: all. Users without credentials are omitted.
+io::Task<Result<ScramUsers>> describe_scram(Client client, const std::vector<std::string>& users = {});
+
 struct ScramChange {
-  std::string user;
-  std::int32_t iterations = 0;  // 0 removes them
+  crypto::ScramMechanism mechanism;
+  std::int32_t iterations = 0;  // 0 deletes the credential
   std::vector<std::uint8_t> salt;
   std::vector<std::uint8_t> salted_password;
 };
 
-io::Task<ClientResult<api::ErrorCode>> alter_scram(Cluster& cluster, ScramChange change);
+// Draws the salt from the secure random source. Takes milliseconds of CPU; `iterations` is at least 1.
+ScramChange scram_password(crypto::ScramMechanism mechanism, std::string_view password, std::int32_t iterations);
 
-// The iterations of the user's SCRAM-SHA-256 credentials; 0 when there are none.
-struct DescribedScram {
-  api::ErrorCode code = api::ErrorCode::none;
-  std::int32_t iterations = 0;
-};
-io::Task<ClientResult<DescribedScram>> describe_scram(Cluster& cluster, std::string user);
+io::Task<Status> alter_scram(Client client, const std::string& user, const std::vector<ScramChange>& changes);
 
-}  // namespace highwater::client
+}  // namespace highwater::client::admin

@@ -110,6 +110,10 @@ Rule api_rule(ApiKey key, ErrorCode code) {
                      incremental_alter_configs, elect_leaders, alter_partition_reassignments,
                      list_partition_reassignments, alter_replica_log_dirs, describe_log_dirs, offset_delete}))
     return ErrorAction::fail;
+  // The broker has already waited, and the change may still take effect: a retry would report a false conflict.
+  if (code == ErrorCode::request_timed_out &&
+      is_among(key, {create_topics, delete_topics, create_partitions, add_raft_voter, remove_raft_voter}))
+    return ErrorAction::fail;
   return std::nullopt;
 }
 

@@ -15,6 +15,7 @@ struct GroupPartition {
   std::int32_t index = 0;
 
   auto operator<=>(const GroupPartition&) const = default;
+  std::string text() const { return topic + "-" + std::to_string(index); }
 };
 using GroupPartitions = std::set<GroupPartition>;
 

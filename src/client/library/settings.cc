@@ -124,9 +124,9 @@ Result<ConsumerSettings> read_consumer_settings(const Config& config) {
 
 Result<AdminSettings> read_admin_settings(const Config& config) {
   Reader reader(config);
-  AdminSettings settings{.cluster = read_cluster(reader), .call_timeout = {}};
+  AdminSettings settings{.cluster = read_cluster(reader)};
   settings.cluster.auto_create = client::ClusterOptions::Creation::forbidden;
-  settings.call_timeout = reader.milliseconds("default.api.timeout.ms", 60'000);
+  settings.calls = client::admin::read_options(reader);
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }

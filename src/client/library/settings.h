@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "client/admin/admin_settings.h"
 #include "client/cluster/cluster.h"
 #include "client/consumer/consumer.h"
 #include "client/consumer/group_member.h"
@@ -34,7 +35,7 @@ Result<ConsumerSettings> read_consumer_settings(const Config& config);
 
 struct AdminSettings {
   client::ClusterOptions cluster;
-  Duration call_timeout;
+  client::admin::Options calls;
 };
 Result<AdminSettings> read_admin_settings(const Config& config);
 

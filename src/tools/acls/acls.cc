@@ -78,7 +78,7 @@ Outcome<void> check(const Options& options) {
 
 std::string lines_of(const AclRules& acls) {
   std::string lines;
-  for (const AclRule& rule : acls) lines += fmt::format("{}\t{}", lines.empty() ? "" : "\n", rule.text());
+  for (const AclRule& rule : acls) lines += fmt::format("{}\t{}", lines.empty() ? "" : "\n", acl_text(rule));
   return lines;
 }
 
@@ -92,13 +92,13 @@ Outcome<void> add(Session& session, const Options& options) {
     AclRules missing;
     for (const AclRule& rule : wanted) {
       if (there != found->end() && there->second.contains(rule)) {
-        say("Acl (pattern={}, entry={}) already exists.\n", target.text(), rule.text());
+        say("Acl (pattern={}, entry={}) already exists.\n", acl_text(target), acl_text(rule));
       } else {
         missing.insert(rule);
       }
     }
     if (missing.empty()) continue;
-    say("Adding ACLs for resource `{}`: \n {}\n\n", target.text(), lines_of(missing));
+    say("Adding ACLs for resource `{}`: \n {}\n\n", acl_text(target), lines_of(missing));
     if (const auto created = create_acls(session, target, missing); !created) return created;
   }
   return {};
@@ -122,9 +122,9 @@ Outcome<void> remove(Session& session, const Options& options) {
     const Outcome<bool> sure = confirm(
         options,
         unwanted.empty()
-            ? fmt::format("Are you sure you want to delete all ACLs for resource filter `{}`? (y/n)", filter.text())
+            ? fmt::format("Are you sure you want to delete all ACLs for resource filter `{}`? (y/n)", acl_text(filter))
             : fmt::format("Are you sure you want to remove ACLs: \n {}\n from resource filter `{}`? (y/n)",
-                          lines_of(unwanted), filter.text()));
+                          lines_of(unwanted), acl_text(filter)));
     if (!sure) return std::unexpected(sure.error());
     if (!*sure) continue;
     if (const auto deleted = delete_acls(session, filter, unwanted); !deleted) return deleted;
@@ -134,7 +134,7 @@ Outcome<void> remove(Session& session, const Options& options) {
 
 void print_acls(const AclBindings& bindings) {
   for (const auto& [target, found] : bindings)
-    say("Current ACLs for resource `{}`:\n{}\n\n", target.text(), lines_of(found));
+    say("Current ACLs for resource `{}`:\n{}\n\n", acl_text(target), lines_of(found));
 }
 
 Outcome<void> list(Session& session, const Options& options) {

@@ -1,50 +1,27 @@
-// ACLs as people name them, and the questions about them.
+// The admin calls of kafka-acls, and ACLs in the notation of Apache's tool.
 #pragma once
 
-#include <compare>
-#include <map>
 #include <set>
 #include <string>
 
-#include "protocol/messages/delete_acls_request.h"
-#include "protocol/messages/describe_acls_request.h"
+#include "client/admin/acls.h"
 #include "tools/frame/session.h"
 #include "tools/stored/acl_names.h"
 
 namespace highwater::tools {
 
-// What a rule is about: one resource, or all that a pattern or filter takes.
-struct AclTarget {
-  AclResource resource = AclResource::topic;
-  std::string name;
-  AclPattern pattern = AclPattern::literal;
+using admin::AclBindings;
+using admin::AclRule;
+using admin::AclRules;
+using admin::AclTarget;
 
-  auto operator<=>(const AclTarget&) const = default;
-  std::string text() const;
-};
+std::string acl_text(const AclTarget& target);
+std::string acl_text(const AclRule& rule);
 
-struct AclRule {
-  std::string principal;
-  std::string host;
-  AclOperation operation = AclOperation::all;
-  AclPermission permission = AclPermission::allow;
-
-  auto operator<=>(const AclRule&) const = default;
-  std::string text() const;
-};
-
-using AclRules = std::set<AclRule>;
-using AclBindings = std::map<AclTarget, AclRules>;
-
-// All that the filters take; without any all that there are.
+// The ACLs that match any filter; all ACLs if there is no filter.
 Outcome<AclBindings> describe_acls(Session& session, const std::set<AclTarget>& filters);
 Outcome<void> create_acls(Session& session, const AclTarget& target, const AclRules& rules);
-// Without rules all rules of what the filter takes.
+// Empty `rules`: all rules of the matching resources.
 Outcome<void> delete_acls(Session& session, const AclTarget& filter, const AclRules& rules);
-
-// The requests that describe_acls and delete_acls send.
-messages::DescribeAclsRequest question_about(const AclTarget& filter);
-messages::DescribeAclsRequest question_about_all();
-messages::DeleteAclsRequest order_to_delete(const AclTarget& filter, const AclRules& rules);
 
 }  // namespace highwater::tools

@@ -7,8 +7,6 @@
 #include <array>
 
 #include "protocol/api/api_table.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/words.h"
@@ -33,19 +31,18 @@ std::string usable_text(const api::Api& api, std::int16_t lowest, std::int16_t h
 }
 
 // By key: what the broker speaks, and what it leaves out.
-std::map<std::int16_t, std::string> describe(const messages::ApiVersionsResponse& spoken) {
+std::map<std::int16_t, std::string> describe(const admin::NodeVersions& spoken) {
   std::map<std::int16_t, std::string> lines;
   for (const api::Api& api : api::all_apis())
     if (api.on_broker)
       lines[static_cast<std::int16_t>(api.key)] =
           fmt::format("{}({}): UNSUPPORTED", api.name, static_cast<std::int16_t>(api.key));
-  for (const auto& each : spoken.api_keys) {
-    const api::Api* api = api::find_api(each.api_key);
-    const std::string range = each.min_version == each.max_version
-                                  ? std::to_string(each.min_version)
-                                  : fmt::format("{} to {}", each.min_version, each.max_version);
-    lines[each.api_key] = fmt::format("{}({}): {}{}", api == nullptr ? "UNKNOWN" : api->name, each.api_key, range,
-                                      api == nullptr ? "" : usable_text(*api, each.min_version, each.max_version));
+  for (const auto& [key, each] : spoken.apis) {
+    const api::Api* api = api::find_api(key);
+    const std::string range =
+        each.lowest == each.highest ? std::to_string(each.lowest) : fmt::format("{} to {}", each.lowest, each.highest);
+    lines[key] = fmt::format("{}({}): {}{}", api == nullptr ? "UNKNOWN" : api->name, key, range,
+                             api == nullptr ? "" : usable_text(*api, each.lowest, each.highest));
   }
   return lines;
 }
@@ -68,19 +65,16 @@ Outcome<void> print_versions(Session& session, std::string_view servers) {
     return thrown("java.lang.RuntimeException",
                   fmt::format("Request METADATA failed on brokers {}", bootstrap_nodes(servers)));
   if (!catalog) return std::unexpected(catalog.error());
-  messages::ApiVersionsRequest request;
-  request.client_software_name = "highwater";
-  request.client_software_version = "4.3";
   for (const auto& [node, broker] : catalog->brokers) {
     const std::string name = fmt::format("{}:{} (id: {} rack: {} isFenced: false)", broker.host, broker.port, node,
                                          broker.rack.value_or("null"));
-    const auto reply = session.ask_node<messages::ApiVersionsResponse>(node, request, "apiVersions");
+    const auto reply = session.call("apiVersions", admin::describe_versions(session.admin(), node));
     if (!reply) {
       say("{} -> ERROR: {}\n", name, reply.error().as_thrown());
       continue;
     }
     std::vector<std::string> lines;
-    for (const auto& [key, line] : describe(reply->value)) lines.push_back(line);
+    for (const auto& [key, line] : describe(*reply)) lines.push_back(line);
     say("{} -> (\n\t{}\n)\n", name, fmt::join(lines, ",\n\t"));
   }
   return {};

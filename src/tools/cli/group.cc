@@ -56,27 +56,26 @@ Outcome<void> show(const Target& target, const std::string& name) {
   if (!group) return std::unexpected(group.error());
   const auto committed = committed_offsets(*target.session, name);
   if (!committed) return std::unexpected(committed.error());
-  std::map<PartitionName, const GroupMember*> readers;
+  std::map<PartitionName, const MemberDescription*> readers;
   for (const auto& [partition, offset] : *committed) readers[partition] = nullptr;
-  for (const GroupMember& member : group->members)
+  for (const MemberDescription& member : group->members)
     for (const PartitionName& partition : member.assignment) readers[partition] = &member;
   PartitionNames partitions;
   for (const auto& [partition, member] : readers) partitions.insert(partition);
-  const Outcome<FoundOffsets> ends =
-      ask_offsets(*target.session, partitions, static_cast<std::int64_t>(OffsetTime::latest));
+  const Outcome<Offsets> ends = available_offsets(*target.session, partitions, OffsetTime::latest);
   if (!ends) return std::unexpected(ends.error());
   std::vector<Json> rows;
   for (const auto& [partition, member] : readers) {
     const auto offset = committed->find(partition);
     const auto end = ends->find(partition);
     const Json read = offset == committed->end() ? Json() : Json(offset->second.offset);
-    const Json next = end == ends->end() || !end->second ? Json() : Json(*end->second);
+    const Json next = end == ends->end() ? Json() : Json(end->second);
     const bool known = !read.is_null() && !next.is_null();
     rows.push_back(Json{{"topic", partition.topic},
                         {"partition", partition.index},
                         {"committed", read},
                         {"end", next},
-                        {"lag", known ? Json(*end->second - offset->second.offset) : Json()},
+                        {"lag", known ? Json(end->second - offset->second.offset) : Json()},
                         {"client", member == nullptr ? Json() : Json(member->client_id)},
                         {"host", member == nullptr ? Json() : Json(member->host)}});
   }

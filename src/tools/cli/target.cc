@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "client/cluster/settings.h"
 #include "foundation/base/nearest_word.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
@@ -44,7 +45,8 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
     return terse(fmt::format("'{}' cannot be read: {}", shown(*config), std::strerror(errno)));
   Outcome<Connection> connection = read_connection(arguments);
   if (!connection) return std::unexpected(connection.error());
-  if (connection->servers.empty()) connection->servers = "localhost:9092";
+  if (connection->servers.empty())
+    connection->servers = client::SettingReader(connection->properties).word("bootstrap.servers", "localhost:9092");
   connection->creates_topics = missing == MissingTopics::made;
   connection->audience = Connection::Audience::people;
   target.properties = connection->properties;

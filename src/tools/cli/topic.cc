@@ -5,10 +5,6 @@
 
 #include "machines/configs/config_table.h"
 #include "protocol/api/internal_topics.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
-#include "protocol/messages/delete_topics_request.h"
-#include "protocol/messages/delete_topics_response.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/target.h"
 #include "tools/frame/console.h"
@@ -47,7 +43,6 @@ constexpr std::array commands = {
     CommandRule{"delete", "Delete a topic and its records.", one_rules},
 };
 constexpr ProgramRule program{"highwater topic", "Lists, shows, makes and deletes topics.", {}, commands};
-constexpr std::int32_t change_timeout_ms = 30'000;
 
 Outcome<std::set<std::string>> known_topics(Session& session) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -59,14 +54,14 @@ struct Ends {
   Offsets first, next;
 };
 
-Outcome<Ends> ask_ends(Session& session, const std::vector<TopicPlan>& plans) {
-  PartitionNames led;
-  for (const TopicPlan& plan : plans)
-    for (const TopicPlan::Partition& partition : plan.partitions)
-      if (partition.leader != no_node) led.insert({plan.name, partition.index});
-  const Outcome<Offsets> first = ask_all_offsets(session, led, OffsetTime::earliest);
+Outcome<Ends> ask_ends(Session& session, const std::vector<TopicDescription>& plans) {
+  PartitionNames partitions;
+  for (const TopicDescription& plan : plans)
+    for (const PartitionDescription& partition : plan.partitions) partitions.insert({plan.name, partition.index});
+  const Outcome<Offsets> first = available_offsets(session, partitions, OffsetTime::earliest);
   if (!first) return std::unexpected(first.error());
-  const Outcome<Offsets> next = ask_all_offsets(session, led, OffsetTime::latest);
+  std::erase_if(partitions, [&first](const PartitionName& partition) { return !first->contains(partition); });
+  const Outcome<Offsets> next = available_offsets(session, partitions, OffsetTime::latest);
   if (!next) return std::unexpected(next.error());
   return Ends{*first, *next};
 }
@@ -81,14 +76,14 @@ Outcome<void> list(const Target& target, const Arguments& arguments) {
     write_out(target.output == Output::json ? "[]\n" : "There are no topics yet: highwater topic create NAME\n");
     return {};
   }
-  const auto plans = ask_plans(*target.session, wanted, std::nullopt);
+  const auto plans = describe_topics(*target.session, wanted, std::nullopt);
   if (!plans) return std::unexpected(plans.error());
   const Outcome<Ends> ends = ask_ends(*target.session, *plans);
   if (!ends) return std::unexpected(ends.error());
   std::vector<Json> rows;
-  for (const TopicPlan& plan : *plans) {
+  for (const TopicDescription& plan : *plans) {
     std::int64_t records = 0;
-    for (const TopicPlan::Partition& partition : plan.partitions)
+    for (const PartitionDescription& partition : plan.partitions)
       if (const auto next = ends->next.find({plan.name, partition.index}); next != ends->next.end())
         records += next->second - ends->first.at(next->first);
     const std::size_t replicas = plan.partitions.empty() ? 0 : plan.partitions.front().replicas.size();
@@ -109,15 +104,15 @@ Outcome<void> find(const Target& target, const std::string& name) {
 
 Outcome<void> show(const Target& target, const std::string& name) {
   if (auto found = find(target, name); !found) return found;
-  const auto plans = ask_plans(*target.session, {name}, std::nullopt);
+  const auto plans = describe_topics(*target.session, {name}, std::nullopt);
   if (!plans) return std::unexpected(plans.error());
   const Outcome<Ends> ends = ask_ends(*target.session, *plans);
   if (!ends) return std::unexpected(ends.error());
-  const auto configs = describe_resource(*target.session, {ResourceKind::topic, name});
+  const auto configs = describe_resource(*target.session, {ConfigKind::topic, name});
   if (!configs) return std::unexpected(configs.error());
   std::vector<Json> rows;
-  for (const TopicPlan& plan : *plans)
-    for (const TopicPlan::Partition& partition : plan.partitions) {
+  for (const TopicDescription& plan : *plans)
+    for (const PartitionDescription& partition : plan.partitions) {
       const auto next = ends->next.find({name, partition.index});
       const bool known = next != ends->next.end();
       rows.push_back(Json{{"partition", partition.index},
@@ -128,8 +123,8 @@ Outcome<void> show(const Target& target, const std::string& name) {
                           {"next_offset", known ? Json(next->second) : Json()}});
     }
   Json settings = Json::object();
-  for (const ResourceConfig& config : *configs)
-    if (config.source == api::ConfigSource::topic) settings[config.name] = config.value;
+  for (const ConfigEntry& config : *configs)
+    if (config.source == api::ConfigSource::topic) settings[config.name] = config.value.value_or("null");
   if (target.output == Output::json) {
     write_out(json_line(Json{{"topic", name}, {"settings", settings}, {"partitions", rows}}) + '\n');
     return {};
@@ -139,12 +134,11 @@ Outcome<void> show(const Target& target, const std::string& name) {
   return {};
 }
 
-using NewTopic = messages::CreateTopicsRequest::CreatableTopic;
+using admin::NewTopic;
 
 // Suggests the nearest name for the first setting that does not exist.
 std::string nearest_setting(const NewTopic& topic) {
-  for (const auto& config : topic.configs) {
-    const std::string name = config.name.str();
+  for (const auto& [name, value] : topic.configs) {
     if (configs::find_config(configs::Scope::topic, name) != nullptr) continue;
     const std::string_view near = configs::nearest_config(configs::Scope::topic, name);
     if (!near.empty()) return fmt::format(". Did you mean '{}'?", near);
@@ -166,37 +160,26 @@ Refusal not_made(Session& session, const NewTopic& topic, Refusal said) {
 }
 
 Outcome<void> create(const Target& target, const Arguments& arguments, const std::string& name) {
-  messages::CreateTopicsRequest request;
-  NewTopic& topic = request.topics.emplace_back();
-  topic.name = name;
-  topic.num_partitions = arguments.integer("--partitions").value_or(-1);
+  NewTopic topic{.name = name};
+  topic.partitions = arguments.integer("--partitions").value_or(-1);
   topic.replication_factor = static_cast<std::int16_t>(arguments.integer("--replicas").value_or(-1));
   for (const std::string& setting : arguments.values("--config")) {
     const std::size_t equals = setting.find('=');
     if (equals == std::string::npos || equals == 0)
       return terse(fmt::format("A setting is KEY=VALUE, not '{}'.", setting));
-    topic.configs.push_back({setting.substr(0, equals), wire::Text(setting.substr(equals + 1))});
+    topic.configs.emplace_back(setting.substr(0, equals), setting.substr(equals + 1));
   }
-  request.timeout_ms = change_timeout_ms;
-  const auto reply = target.session->ask<messages::CreateTopicsResponse>(request, "createTopics");
-  if (!reply) return std::unexpected(reply.error());
-  for (const auto& result : reply->value.topics)
-    if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-      return std::unexpected(not_made(*target.session, topic, refused_by_broker(code, result.error_message)));
+  Session& session = *target.session;
+  const Outcome<Uuid> id = session.call("createTopics", admin::create_topic(session.admin(), topic));
+  if (!id) return std::unexpected(not_made(session, topic, id.error()));
   say("Made topic '{}'.\n", shown(name));
   return {};
 }
 
 Outcome<void> remove(const Target& target, const std::string& name) {
   if (auto found = find(target, name); !found) return found;
-  messages::DeleteTopicsRequest request;
-  request.topics.push_back({.name = wire::Text(name), .topic_id = {}});
-  request.timeout_ms = change_timeout_ms;
-  const auto reply = target.session->ask<messages::DeleteTopicsResponse>(request, "deleteTopics");
-  if (!reply) return std::unexpected(reply.error());
-  for (const auto& result : reply->value.responses)
-    if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-      return std::unexpected(refused_by_broker(code, result.error_message));
+  Session& session = *target.session;
+  if (auto deleted = session.call("deleteTopics", admin::delete_topic(session.admin(), name)); !deleted) return deleted;
   say("Deleted topic '{}'.\n", shown(name));
   return {};
 }

@@ -80,24 +80,24 @@ Outcome<void> alter(Session& session, const Options& options, const std::string&
     const std::string value = fmt::format("{}", fmt::join(options.values(option), ","));
     changes.push_back({std::string(key), value.empty() ? std::nullopt : std::optional(value)});
   }
-  if (auto changed = change_resource(session, {ResourceKind::client_metrics, name}, changes); !changed) return changed;
+  if (auto changed = change_resource(session, {ConfigKind::client_metrics, name}, changes); !changed) return changed;
   say("Altered client metrics config for {}.\n", name);
   return {};
 }
 
 Outcome<void> remove(Session& session, const std::string& name) {
-  const Resource resource{ResourceKind::client_metrics, name};
+  const ConfigResource resource{ConfigKind::client_metrics, name};
   const auto configs = describe_resource(session, resource);
   if (!configs) return std::unexpected(configs.error());
   std::vector<ConfigChange> changes;
-  for (const ResourceConfig& config : *configs) changes.push_back({config.name, std::nullopt});
+  for (const ConfigEntry& config : *configs) changes.push_back({config.name, std::nullopt});
   if (auto changed = change_resource(session, resource, changes); !changed) return changed;
   say("Deleted client metrics config for {}.\n", name);
   return {};
 }
 
 Outcome<void> describe(Session& session, const std::optional<std::string>& name) {
-  auto names = list_resources(session, ResourceKind::client_metrics);
+  auto names = list_resources(session, ConfigKind::client_metrics);
   if (!names) return std::unexpected(names.error());
   if (name && !holds(*names, *name)) {
     say("The client metric resource {} doesn't exist and doesn't have dynamic config.\n", *name);
@@ -106,15 +106,15 @@ Outcome<void> describe(Session& session, const std::optional<std::string>& name)
   if (name) *names = {*name};
   for (const std::string& each : *names) {
     say("Client metrics configs for {} are:\n", each);
-    const auto configs = describe_resource(session, {ResourceKind::client_metrics, each});
+    const auto configs = describe_resource(session, {ConfigKind::client_metrics, each});
     if (!configs) return std::unexpected(configs.error());
-    for (const ResourceConfig& config : *configs) say("  {}={}\n", config.name, shown(config.value));
+    for (const ConfigEntry& config : *configs) say("  {}={}\n", config.name, shown(config.value.value_or("null")));
   }
   return {};
 }
 
 Outcome<void> list(Session& session) {
-  const auto names = list_resources(session, ResourceKind::client_metrics);
+  const auto names = list_resources(session, ConfigKind::client_metrics);
   if (!names) return std::unexpected(names.error());
   say("{}\n", fmt::join(*names, "\n"));
   return {};

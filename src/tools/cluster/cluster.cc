@@ -5,10 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "protocol/messages/unregister_broker_request.h"
-#include "protocol/messages/unregister_broker_response.h"
+#include "client/admin/nodes.h"
 #include "tools/frame/arguments.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
@@ -39,34 +36,20 @@ constexpr std::array commands = {
 
 constexpr ProgramRule program{"kafka-cluster", "The Kafka cluster tool.", {}, commands};
 
-constexpr std::int8_t brokers = 1;
-constexpr std::int8_t controllers = 2;
-
-using Description = Reply<messages::DescribeClusterResponse>;
+using Description = admin::ClusterDescription;
 
 Outcome<Description> ask_description(Session& session, bool with_fenced) {
-  messages::DescribeClusterRequest request;
-  request.endpoint_type = session.to_controllers() ? controllers : brokers;
-  request.include_fenced_brokers = with_fenced;
-  Outcome<Description> reply = session.ask<messages::DescribeClusterResponse>(request, "listNodes");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-  if (code == api::ErrorCode::none) return reply;
-  return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
+  const auto fenced = with_fenced ? admin::FencedBrokers::include : admin::FencedBrokers::omit;
+  return in_execution(session.call("listNodes", admin::describe_cluster(session.admin(), fenced)));
 }
 
 Outcome<void> unregister(Session& session, std::int32_t id) {
-  messages::UnregisterBrokerRequest request;
-  request.broker_id = id;
-  const auto reply = session.ask<messages::UnregisterBrokerResponse>(request, "unregisterBroker");
-  if (!reply && reply.error().type.ends_with(".UnsupportedVersionException")) {
+  const Outcome<void> done = session.call("unregisterBroker", admin::unregister_broker(session.admin(), id));
+  if (!done && done.error().code == api::ErrorCode::unsupported_version) {
     say("The target cluster does not support the broker unregistration API.\n");
     return {};
   }
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-  if (code != api::ErrorCode::none)
-    return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
+  if (!done) return std::unexpected(in_execution(done.error()));
   say("Broker {} is no longer registered.\n", id);
   return {};
 }
@@ -78,7 +61,7 @@ Outcome<void> list_endpoints(Session& session, bool with_fenced) {
   const Outcome<Description> description = ask_description(session, with_fenced);
   if (!description) return std::unexpected(description.error());
   std::size_t host_width = 0, rack_width = 0;
-  for (const auto& node : description->value.brokers) {
+  for (const auto& node : description->nodes) {
     host_width = std::max(host_width, node.host.size());
     if (node.rack) rack_width = std::max(rack_width, node.rack->size());
   }
@@ -89,10 +72,9 @@ Outcome<void> list_endpoints(Session& session, bool with_fenced) {
   };
   say("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", "ID", "HOST", host_width, "PORT", "RACK", rack_width,
       state_cell("STATE"), "ENDPOINT_TYPE");
-  for (const auto& node : description->value.brokers)
-    say("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", node.broker_id, node.host.view(), host_width, node.port,
-        node.rack ? node.rack->view() : "null", rack_width, state_cell(node.is_fenced ? "fenced" : "unfenced"),
-        with_state ? "broker" : "controller");
+  for (const auto& node : description->nodes)
+    say("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", node.id, node.host, host_width, node.port, node.rack.value_or("null"),
+        rack_width, state_cell(node.is_fenced ? "fenced" : "unfenced"), with_state ? "broker" : "controller");
   return {};
 }
 
@@ -119,7 +101,7 @@ Outcome<void> work(const Arguments& arguments) {
     return list_endpoints(**session, arguments.has("--include-fenced-brokers"));
   const Outcome<Description> description = ask_description(**session, false);
   if (!description) return std::unexpected(description.error());
-  say("Cluster ID: {}\n", description->value.cluster_id.view());
+  say("Cluster ID: {}\n", description->id);
   return {};
 }
 

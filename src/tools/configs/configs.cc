@@ -74,12 +74,13 @@ Outcome<std::vector<ConfigChange>> read_changes(const Options& options) {
 }
 
 // Levels of loggers that the broker does not have are refused here: a broker would take any name.
-Outcome<void> check_loggers(Session& session, const Resource& resource, const std::vector<ConfigChange>& changes) {
+Outcome<void> check_loggers(Session& session, const ConfigResource& resource,
+                            const std::vector<ConfigChange>& changes) {
   const auto known = describe_resource(session, resource);
   if (!known) return std::unexpected(in_execution(known.error()));
   std::vector<std::string> unknown;
   for (const ConfigChange& change : changes)
-    if (std::ranges::find(*known, change.key, &ResourceConfig::name) == known->end()) unknown.push_back(change.key);
+    if (std::ranges::find(*known, change.key, &ConfigEntry::name) == known->end()) unknown.push_back(change.key);
   if (unknown.empty()) return {};
   return thrown("org.apache.kafka.common.errors.InvalidConfigurationException",
                 fmt::format("Invalid broker logger(s): {}", fmt::join(unknown, ",")));
@@ -129,8 +130,8 @@ Outcome<void> alter(Session& session, const Options& options, const Entities& en
   const auto changes = read_changes(options);
   if (!changes) return std::unexpected(changes.error());
   if (const auto kind = resource_kind(entities.type())) {
-    const Resource resource{*kind, entities.names.front()};
-    if (*kind == ResourceKind::broker_logger)
+    const ConfigResource resource{*kind, entities.names.front()};
+    if (*kind == ConfigKind::broker_logger)
       if (auto checked = check_loggers(session, resource, *changes); !checked) return checked;
     const Outcome<void> changed = change_resource(session, resource, *changes);
     if (!changed) return std::unexpected(in_execution(changed.error()));
@@ -146,10 +147,10 @@ Outcome<void> alter(Session& session, const Options& options, const Entities& en
 }
 
 // The names of what exists of a kind.
-Outcome<std::vector<std::string>> existing(Session& session, ResourceKind kind) {
+Outcome<std::vector<std::string>> existing(Session& session, ConfigKind kind) {
   std::vector<std::string> names;
-  if (kind == ResourceKind::client_metrics) return list_resources(session, kind);
-  if (kind == ResourceKind::group) {
+  if (kind == ConfigKind::client_metrics) return list_resources(session, kind);
+  if (kind == ConfigKind::group) {
     const auto groups = list_groups(session, {});
     if (!groups) return std::unexpected(groups.error());
     std::set<std::string> all;
@@ -159,7 +160,7 @@ Outcome<std::vector<std::string>> existing(Session& session, ResourceKind kind) 
     names.assign(all.begin(), all.end());
     return names;
   }
-  if (kind == ResourceKind::topic) {
+  if (kind == ConfigKind::topic) {
     const Outcome<Catalog> catalog = ask_catalog(session);
     if (!catalog) return std::unexpected(catalog.error());
     for (const auto& [name, topic] : catalog->topics) names.push_back(name);
@@ -173,24 +174,24 @@ Outcome<std::vector<std::string>> existing(Session& session, ResourceKind kind) 
 }
 
 // What was set for this kind itself, and not for something behind it.
-api::ConfigSource own_source(const Resource& resource) {
+api::ConfigSource own_source(const ConfigResource& resource) {
   switch (resource.kind) {
-    case ResourceKind::topic:
+    case ConfigKind::topic:
       return api::ConfigSource::topic;
-    case ResourceKind::broker:
+    case ConfigKind::broker:
       return resource.name.empty() ? api::ConfigSource::all_brokers : api::ConfigSource::this_broker;
-    case ResourceKind::broker_logger:
+    case ConfigKind::broker_logger:
       return api::ConfigSource::logger;
-    case ResourceKind::client_metrics:
+    case ConfigKind::client_metrics:
       return api::ConfigSource::client_metrics;
-    case ResourceKind::group:
+    case ConfigKind::group:
       return api::ConfigSource::group;
   }
   return api::ConfigSource::by_default;
 }
 
 Outcome<void> print_resource(Session& session, const Options& options, const Entities& entities,
-                             const Resource& resource) {
+                             const ConfigResource& resource) {
   const bool all = options.has("all");
   if (resource.name.empty()) {
     say("Default configs for {} in the cluster are:\n", entities.type());
@@ -199,12 +200,13 @@ Outcome<void> print_resource(Session& session, const Options& options, const Ent
   }
   const auto configs = describe_resource(session, resource);
   if (!configs) return std::unexpected(in_execution(configs.error()));
-  for (const ResourceConfig& config : *configs) {
-    if (!all && resource.kind != ResourceKind::broker_logger && config.source != own_source(resource)) continue;
+  for (const ConfigEntry& config : *configs) {
+    if (!all && resource.kind != ConfigKind::broker_logger && config.source != own_source(resource)) continue;
     std::vector<std::string> synonyms;
-    for (const ResourceConfig::Synonym& synonym : config.synonyms)
-      synonyms.push_back(fmt::format("{}:{}={}", source_name(synonym.source), synonym.name, shown(synonym.value)));
-    say("  {}={} sensitive={} synonyms={{{}}}\n", config.name, shown(config.value), config.sensitive,
+    for (const ConfigEntry::Synonym& synonym : config.synonyms)
+      synonyms.push_back(
+          fmt::format("{}:{}={}", source_name(synonym.source), synonym.name, shown(synonym.value.value_or("null"))));
+    say("  {}={} sensitive={} synonyms={{{}}}\n", config.name, shown(config.value.value_or("null")), config.sensitive,
         fmt::join(synonyms, ", "));
   }
   return {};

@@ -3,12 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/admin/users.h"
 #include "foundation/base/whole_number.h"
 #include "foundation/crypto/scram.h"
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/alter_user_scram_credentials_response.h"
-#include "protocol/messages/describe_user_scram_credentials_request.h"
-#include "protocol/messages/describe_user_scram_credentials_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/shown.h"
 #include "tools/frame/words.h"
@@ -17,7 +14,6 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::int32_t iterations_min = 4096;
-constexpr std::size_t salt_bytes = 24;
 
 struct Credential {
   std::int32_t iterations = iterations_min;
@@ -46,71 +42,42 @@ Outcome<Credential> parse_credential(const std::string& mechanism, std::string_v
   return credential;
 }
 
-std::vector<std::uint8_t> make_salt(Random& random) {
-  std::vector<std::uint8_t> salt;
-  while (salt.size() < salt_bytes) salt.push_back(static_cast<std::uint8_t>(random.next()));
-  return salt;
-}
-
 }  // namespace
 
 bool is_mechanism(std::string_view key) { return crypto::scram_mechanism(key).has_value(); }
 
 Outcome<void> describe_credentials(Session& session, const std::vector<std::string>& users) {
-  messages::DescribeUserScramCredentialsRequest request;
-  for (const std::string& user : users) request.users->push_back({wire::Text(user)});
-  const auto reply =
-      session.ask<messages::DescribeUserScramCredentialsResponse>(request, "describeUserScramCredentials");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-  if (code != api::ErrorCode::none)
-    return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
-  for (const auto& result : reply->value.results) {
-    const api::ErrorCode problem = api::error_from_wire(result.error_code);
-    if (problem == api::ErrorCode::resource_not_found) continue;
-    if (problem != api::ErrorCode::none) {
-      say("Error retrieving SCRAM credential configs for user-principal '{}': ExecutionException: {}\n",
-          result.user.view(), refused_by_broker(problem, result.error_message).as_thrown());
+  constexpr std::string_view call = "describeUserScramCredentials";
+  const auto described = session.call(call, admin::describe_scram(session.admin(), users));
+  if (!described) return std::unexpected(in_execution(described.error()));
+  for (const auto& [user, infos] : *described) {
+    if (!infos) {
+      say("Error retrieving SCRAM credential configs for user-principal '{}': ExecutionException: {}\n", shown(user),
+          session.refusal(infos.error(), call).as_thrown());
       continue;
     }
     std::vector<std::string> texts;
-    for (const auto& info : result.credential_infos) {
-      const auto mechanism = crypto::scram_mechanism(info.mechanism);
+    for (const auto& [mechanism, iterations] : *infos)
       texts.push_back(
-          fmt::format("{}=iterations={}", mechanism ? crypto::scram_name(*mechanism) : "UNKNOWN", info.iterations));
-    }
-    say("SCRAM credential configs for user-principal '{}' are {}\n", shown(result.user.view()), fmt::join(texts, ", "));
+          fmt::format("{}=iterations={}", mechanism ? crypto::scram_name(*mechanism) : "UNKNOWN", iterations));
+    say("SCRAM credential configs for user-principal '{}' are {}\n", shown(user), fmt::join(texts, ", "));
   }
   return {};
 }
 
 Outcome<void> alter_credentials(Session& session, const std::string& user, const std::vector<ConfigChange>& changes) {
-  messages::AlterUserScramCredentialsRequest request;
+  std::vector<admin::ScramChange> parsed;
   for (const ConfigChange& change : changes) {
     const auto mechanism = *crypto::scram_mechanism(change.key);
-    const auto number = static_cast<std::int8_t>(mechanism);
     if (!change.value) {
-      request.deletions.push_back({.name = user, .mechanism = number});
+      parsed.push_back({.mechanism = mechanism});
       continue;
     }
     const Outcome<Credential> credential = parse_credential(change.key, *change.value);
     if (!credential) return std::unexpected(credential.error());
-    const std::vector<std::uint8_t> salt = make_salt(session.reactor().random());
-    request.upsertions.push_back({.name = user,
-                                  .mechanism = number,
-                                  .iterations = credential->iterations,
-                                  .salt = wire::Blob(salt),
-                                  .salted_password = wire::Blob(crypto::scram_salted_password(
-                                      mechanism, credential->password, salt, credential->iterations))});
+    parsed.push_back(admin::scram_password(mechanism, credential->password, credential->iterations));
   }
-  const auto reply = session.ask<messages::AlterUserScramCredentialsResponse>(request, "alterUserScramCredentials");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  for (const auto& result : reply->value.results) {
-    const api::ErrorCode code = api::error_from_wire(result.error_code);
-    if (code != api::ErrorCode::none)
-      return std::unexpected(in_execution(refused_by_broker(code, result.error_message)));
-  }
-  return {};
+  return in_execution(session.call("alterUserScramCredentials", admin::alter_scram(session.admin(), user, parsed)));
 }
 
 }  // namespace highwater::tools

@@ -181,12 +181,12 @@ Outcome<Entities> read_entities(const Options& options) {
   return entities;
 }
 
-std::optional<ResourceKind> resource_kind(std::string_view type) {
-  if (type == topics_type) return ResourceKind::topic;
-  if (type == brokers_type) return ResourceKind::broker;
-  if (type == loggers_type) return ResourceKind::broker_logger;
-  if (type == client_metrics_type) return ResourceKind::client_metrics;
-  if (type == groups_type) return ResourceKind::group;
+std::optional<ConfigKind> resource_kind(std::string_view type) {
+  if (type == topics_type) return ConfigKind::topic;
+  if (type == brokers_type) return ConfigKind::broker;
+  if (type == loggers_type) return ConfigKind::broker_logger;
+  if (type == client_metrics_type) return ConfigKind::client_metrics;
+  if (type == groups_type) return ConfigKind::group;
   return std::nullopt;
 }
 

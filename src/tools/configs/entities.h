@@ -38,6 +38,6 @@ OptionRules config_rules();
 // Refuses combinations that make no sense.
 Outcome<Entities> read_entities(const Options& options);
 // Nothing for what has quotas.
-std::optional<ResourceKind> resource_kind(std::string_view type);
+std::optional<ConfigKind> resource_kind(std::string_view type);
 
 }  // namespace highwater::tools

@@ -5,12 +5,9 @@
 
 #include <array>
 
+#include "client/admin/users.h"
 #include "machines/configs/java_order.h"
 #include "machines/configs/values.h"
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
-#include "protocol/messages/describe_client_quotas_request.h"
-#include "protocol/messages/describe_client_quotas_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/shown.h"
 #include "tools/frame/words.h"
@@ -20,11 +17,6 @@ namespace {
 
 constexpr std::array<std::string_view, 4> quota_keys = {"producer_byte_rate", "consumer_byte_rate",
                                                         "request_percentage", "controller_mutation_rate"};
-
-// How ClientQuotaFilterComponent matches.
-constexpr std::int8_t exact = 0;
-constexpr std::int8_t by_default = 1;
-constexpr std::int8_t any = 2;
 
 struct QuotaType {
   std::string_view entity;  // of kafka-configs
@@ -40,39 +32,23 @@ std::string_view wire_type(std::string_view entity) {
   return entity;
 }
 
-using Quotas = std::map<std::string, double>;
-struct QuotaEntry {
-  std::vector<std::pair<std::string, std::optional<std::string>>> entity;  // type on the wire, and name
-  Quotas quotas;
-};
+using admin::QuotaEntry;
+
+admin::QuotaEntity named_entity(const Entities& entities) {
+  admin::QuotaEntity entity;
+  for (std::size_t at = 0; at < entities.types.size() && at < entities.names.size(); ++at) {
+    const std::string& name = entities.names[at];
+    entity.emplace(wire_type(entities.types[at]), name.empty() ? std::nullopt : std::optional(name));
+  }
+  return entity;
+}
 
 Outcome<std::vector<QuotaEntry>> ask_quotas(Session& session, const Entities& entities) {
-  messages::DescribeClientQuotasRequest request;
-  request.strict = true;
-  for (std::size_t at = 0; at < entities.types.size(); ++at) {
-    auto& component = request.components.emplace_back();
-    component.entity_type = wire_type(entities.types[at]);
-    component.match_type = any;
-    component.match.reset();
-    if (at >= entities.names.size()) continue;
-    component.match_type = entities.names[at].empty() ? by_default : exact;
-    if (!entities.names[at].empty()) component.match = wire::Text(entities.names[at]);
-  }
-  const auto reply = session.ask<messages::DescribeClientQuotasResponse>(request, "describeClientQuotas");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-  if (code != api::ErrorCode::none)
-    return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
-  std::vector<QuotaEntry> entries;
-  if (!reply->value.entries) return entries;
-  for (const auto& each : *reply->value.entries) {
-    QuotaEntry& entry = entries.emplace_back();
-    for (const auto& part : each.entity)
-      entry.entity.emplace_back(part.entity_type.str(),
-                                part.entity_name ? std::optional(part.entity_name->str()) : std::nullopt);
-    for (const auto& value : each.values) entry.quotas[value.key.str()] = value.value;
-  }
-  return entries;
+  std::vector<std::string> unnamed;
+  for (std::size_t at = entities.names.size(); at < entities.types.size(); ++at)
+    unnamed.emplace_back(wire_type(entities.types[at]));
+  return in_execution(
+      session.call("describeClientQuotas", admin::describe_quotas(session.admin(), named_entity(entities), unnamed)));
 }
 
 std::string told_entity(const QuotaEntry& entry) {
@@ -108,13 +84,7 @@ Outcome<void> describe_quotas(Session& session, const Entities& entities) {
 Outcome<void> alter_quotas(Session& session, const Entities& entities, const std::vector<ConfigChange>& changes) {
   const auto entries = ask_quotas(session, entities);
   if (!entries) return std::unexpected(entries.error());
-  messages::AlterClientQuotasRequest request;
-  auto& entry = request.entries.emplace_back();
-  for (std::size_t at = 0; at < entities.types.size(); ++at) {
-    auto& part = entry.entity.emplace_back();
-    part.entity_type = wire_type(entities.types[at]);
-    part.entity_name = entities.names[at].empty() ? std::nullopt : std::optional(wire::Text(entities.names[at]));
-  }
+  admin::QuotaChanges parsed;
   std::vector<std::string> unknown;
   for (const ConfigChange& change : changes) {
     if (!change.value && (entries->empty() || !entries->front().quotas.contains(change.key)))
@@ -123,19 +93,13 @@ Outcome<void> alter_quotas(Session& session, const Entities& entities, const std
     if (!value)
       return thrown("java.lang.IllegalArgumentException",
                     fmt::format("Cannot parse quota configuration value for {}: {}", change.key, *change.value));
-    entry.ops.push_back({.key = change.key, .value = *value, .remove = !change.value.has_value()});
+    parsed.emplace_back(change.key, change.value ? std::optional(*value) : std::nullopt);
   }
   if (!unknown.empty())
     return thrown("org.apache.kafka.common.errors.InvalidConfigurationException",
                   fmt::format("Invalid config(s): {}", fmt::join(unknown, ",")));
-  const auto reply = session.ask<messages::AlterClientQuotasResponse>(request, "alterClientQuotas");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  for (const auto& result : reply->value.entries) {
-    const api::ErrorCode code = api::error_from_wire(result.error_code);
-    if (code != api::ErrorCode::none)
-      return std::unexpected(in_execution(refused_by_broker(code, result.error_message)));
-  }
-  return {};
+  return in_execution(
+      session.call("alterClientQuotas", admin::alter_quotas(session.admin(), named_entity(entities), parsed)));
 }
 
 }  // namespace highwater::tools

@@ -151,15 +151,15 @@ Outcome<void> remove_offsets(Session& session, const Options& options) {
       results[{text, -1}] = found.error();
     }
   }
-  const Outcome<DeletedOffsets> deleted = delete_offsets(session, **group, partitions);
+  constexpr std::string_view call = "deleteConsumerGroupOffsets";
+  const auto deleted = session.call(call, admin::delete_group_offsets(session.admin(), **group, partitions));
   Refusal first;
   for (const PartitionName& partition : partitions) {
     std::optional<Refusal>& result = results[partition];
     if (!deleted) {
       result = deleted.error();
-    } else if (const auto code = deleted->find(partition);
-               code != deleted->end() && code->second != api::ErrorCode::none) {
-      result = refused_by_broker(code->second);
+    } else if (const admin::Status& status = deleted->at(partition); !status) {
+      result = session.refusal(status.error(), call);
     }
     if (result && first.type.empty()) first = *result;
   }

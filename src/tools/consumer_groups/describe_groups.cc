@@ -35,7 +35,7 @@ bool tell_state(const std::string& group, const std::string& state, std::size_t 
 // One line of the table of offsets.
 struct Row {
   PartitionName partition;
-  std::optional<CommittedOffset> committed;
+  std::optional<client::CommittedOffset> committed;
   std::optional<Offset> end;
   std::string member = "-";
   std::string host = "-";
@@ -43,16 +43,16 @@ struct Row {
 };
 
 Outcome<std::vector<Row>> offset_rows(Session& session, const std::string& group, const GroupDescription& description) {
-  const Outcome<CommittedOffsets> committed = committed_offsets(session, group);
+  const Outcome<GroupOffsets> committed = committed_offsets(session, group);
   if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
-  std::vector<const GroupMember*> members;
-  for (const GroupMember& member : description.members) members.push_back(&member);
-  std::ranges::sort(members, [](const GroupMember* one, const GroupMember* other) {
+  std::vector<const MemberDescription*> members;
+  for (const MemberDescription& member : description.members) members.push_back(&member);
+  std::ranges::sort(members, [](const MemberDescription* one, const MemberDescription* other) {
     return std::pair(other->assignment.size(), one->id) < std::pair(one->assignment.size(), other->id);
   });
   std::vector<Row> rows;
   PartitionNames assigned, all;
-  for (const GroupMember* member : members)
+  for (const MemberDescription* member : members)
     for (const PartitionName& partition : member->assignment) {
       assigned.insert(partition);
       rows.push_back({.partition = partition,
@@ -113,9 +113,9 @@ struct MemberWidths {
   std::size_t group = 15, member = 15, instance = 17, host = 15, client = 15, current = 20, target = 20;
 };
 
-MemberWidths measure(const std::string& group, const std::vector<GroupMember>& members) {
+MemberWidths measure(const std::string& group, const std::vector<MemberDescription>& members) {
   MemberWidths widths;
-  for (const GroupMember& member : members) {
+  for (const MemberDescription& member : members) {
     widths.group = std::max(widths.group, group.size());
     widths.member = std::max(widths.member, member.id.size());
     widths.instance = std::max(widths.instance, member.instance_id.value_or("").size());
@@ -128,8 +128,8 @@ MemberWidths measure(const std::string& group, const std::vector<GroupMember>& m
 }
 
 void print_members(const std::string& group, const GroupDescription& description, bool verbose) {
-  std::vector<GroupMember> members = description.members;
-  for (GroupMember& member : members) {
+  std::vector<MemberDescription> members = description.members;
+  for (MemberDescription& member : members) {
     member.id = shown(member.id);
     member.client_id = shown(member.client_id);
     if (member.instance_id) member.instance_id = shown(*member.instance_id);
@@ -137,12 +137,12 @@ void print_members(const std::string& group, const GroupDescription& description
   // Apache's tool prints the titles of a group without members too.
   const bool told = tell_state(group, description.state, members.size());
   const MemberWidths widths = told ? measure(group, members) : MemberWidths{};
-  const bool with_instances = told && std::ranges::any_of(members, [](const GroupMember& one) {
+  const bool with_instances = told && std::ranges::any_of(members, [](const MemberDescription& one) {
                                 return !one.instance_id.value_or("").empty();
                               });
   const bool migrates =
-      std::ranges::any_of(members, [](const GroupMember& one) { return one.speaks_consumer_protocol == true; }) &&
-      std::ranges::any_of(members, [](const GroupMember& one) { return one.speaks_consumer_protocol == false; });
+      std::ranges::any_of(members, [](const MemberDescription& one) { return one.uses_consumer_protocol == true; }) &&
+      std::ranges::any_of(members, [](const MemberDescription& one) { return one.uses_consumer_protocol == false; });
   const auto instance_cell = [&](std::string_view text) {
     return with_instances ? fmt::format("{:<{}} ", text, widths.instance) : std::string();
   };
@@ -152,14 +152,14 @@ void print_members(const std::string& group, const GroupDescription& description
     say("{:<15} {:<{}} {:<15} {:<{}}{}", "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", widths.current, "TARGET-EPOCH",
         "TARGET-ASSIGNMENT", widths.target, migrates ? " UPGRADED" : "");
   say("\n");
-  for (const GroupMember& member : members) {
+  for (const MemberDescription& member : members) {
     say("{:<{}} {:<{}} {}{:<{}} {:<{}} {:<15} ", group, widths.group, member.id, widths.member,
         instance_cell(member.instance_id.value_or("")), member.host, widths.host, member.client_id, widths.client,
         member.assignment.size());
     if (verbose)
       say("{:<15} {:<{}} {:<15} {:<{}}{}", or_dash(member.epoch), assignment_text(member.assignment), widths.current,
           or_dash(description.target_epoch), assignment_text(member.target), widths.target,
-          migrates ? " " + or_dash(member.speaks_consumer_protocol) : "");
+          migrates ? " " + or_dash(member.uses_consumer_protocol) : "");
     say("\n");
   }
 }

@@ -7,8 +7,10 @@
 #include <chrono>
 
 #include "foundation/base/whole_number.h"
+#include "tools/consumer_groups/offsets_file.h"
 #include "tools/consumer_groups/times.h"
 #include "tools/frame/console.h"
+#include "tools/frame/csv.h"
 #include "tools/frame/shown.h"
 #include "tools/frame/text_file.h"
 #include "tools/frame/words.h"
@@ -88,30 +90,17 @@ Outcome<Plan> at_time(Session& session, const PartitionNames& partitions, std::i
   return *found;
 }
 
-// Lines of `topic,partition,offset`, with the group before them when several groups are asked for.
-Outcome<Plans> read_plans(const std::string& path, const std::vector<std::string>& groups) {
-  const Outcome<std::string> text = read_text_file(path);
+Outcome<OffsetsFile> read_offsets_file(const Options& options, const std::vector<std::string>& groups) {
+  const auto path = options.text("from-file");
+  if (!path) return std::unexpected(path.error());
+  if (!*path || groups.empty()) return OffsetsFile{};
+  const Outcome<std::string> text = read_text_file(**path);
   if (!text) return std::unexpected(at_run_time(text.error()));
-  Plans plans;
-  std::size_t number = 0;
-  for (const std::string_view line : split(*text, '\n')) {
-    ++number;
-    if (trimmed(line).empty()) continue;
-    std::vector<std::string_view> fields = split(trimmed(line), ',');
-    const std::string group(fields.size() == 4 ? fields.front() : groups.front());
-    if (fields.size() == 4) fields.erase(fields.begin());
-    const auto partition = fields.size() == 3 ? whole_number<std::int32_t>(trimmed(fields[1])) : std::nullopt;
-    const auto offset = fields.size() == 3 ? whole_number<std::int64_t>(trimmed(fields[2])) : std::nullopt;
-    if (!partition || !offset)
-      return thrown("java.lang.RuntimeException",
-                    fmt::format("line {} of {} is not topic,partition,offset: {}", number, path, line));
-    plans[group][{std::string(trimmed(fields[0])), *partition}] = *offset;
-  }
-  return plans;
+  return parse_offsets_file(*text, **path, groups.front());
 }
 
 Outcome<Plan> shifted(Session& session, const std::string& group, const PartitionNames& partitions, Offset by) {
-  const Outcome<CommittedOffsets> committed = committed_offsets(session, group);
+  const Outcome<GroupOffsets> committed = committed_offsets(session, group);
   if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
   Plan plan;
   for (const PartitionName& partition : partitions) {
@@ -125,7 +114,7 @@ Outcome<Plan> shifted(Session& session, const std::string& group, const Partitio
 }
 
 Outcome<Plan> current(Session& session, const std::string& group, const PartitionNames& partitions) {
-  const Outcome<CommittedOffsets> committed = committed_offsets(session, group);
+  const Outcome<GroupOffsets> committed = committed_offsets(session, group);
   if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
   Plan plan;
   PartitionNames others;
@@ -154,24 +143,44 @@ std::int64_t milliseconds_now() {
       .count();
 }
 
-Outcome<Plan> plan_from_file(Session& session, const std::string& path, const std::string& group,
-                             const std::vector<std::string>& groups) {
-  const Outcome<Plans> plans = read_plans(path, groups);
-  if (!plans) return std::unexpected(plans.error());
-  const auto own = plans->find(group);
-  if (own != plans->end()) return within_logs(session, own->second);
-  say("\nError: No reset plan for group {} found\n", group);
-  return Plan{};
+// Why the offsets of a partition cannot be read; empty if they can.
+std::string partition_problem(const Catalog& catalog, const PartitionName& partition) {
+  const Catalog::Topic& topic = catalog.topics.at(partition.topic);
+  const std::string name = shown(partition.topic);
+  if (topic.error == api::ErrorCode::unknown_topic_or_partition) return fmt::format("topic '{}' does not exist", name);
+  if (topic.error != api::ErrorCode::none)
+    return fmt::format("topic '{}': {}", name, refused_by_broker(topic.error).text);
+  if (!topic.leaders.contains(partition.index))
+    return fmt::format("topic '{}' has no partition {}", name, partition.index);
+  return catalog.leader(partition) == no_node ? partition.text() + " has no leader" : "";
 }
 
-Outcome<Plan> make_plan(Session& session, const Options& options, const std::string& group,
-                        const std::vector<std::string>& groups, const PartitionNames& partitions) {
+Outcome<Plan> plan_from_file(Session& session, const OffsetsFile& file, const std::string& group) {
+  const auto entries = file.groups.find(group);
+  if (entries == file.groups.end()) {
+    say("\nError: No reset plan for group {} found\n", group);
+    return Plan{};
+  }
+  std::set<std::string> topics;
+  for (const auto& [partition, entry] : entries->second) topics.insert(partition.topic);
+  const Outcome<Catalog> catalog = ask_catalog(session, topics);
+  if (!catalog) return std::unexpected(at_run_time(in_execution(catalog.error())));
+  Plan plan;
+  for (const auto& [partition, entry] : entries->second) {
+    const std::string problem = partition_problem(*catalog, partition);
+    if (!problem.empty()) return csv_error(file.path, entry.line, problem);
+    plan[partition] = entry.offset;
+  }
+  return within_logs(session, plan);
+}
+
+Outcome<Plan> make_plan(Session& session, const Options& options, const std::string& group, const OffsetsFile& file,
+                        const PartitionNames& partitions) {
   const auto offset = options.long_integer("to-offset"), shift = options.long_integer("shift-by");
-  const auto datetime = options.text("to-datetime"), duration = options.text("by-duration"),
-             file = options.text("from-file");
+  const auto datetime = options.text("to-datetime"), duration = options.text("by-duration");
   for (const auto* each : {&offset, &shift})
     if (!*each) return std::unexpected(each->error());
-  for (const auto* each : {&datetime, &duration, &file})
+  for (const auto* each : {&datetime, &duration})
     if (!*each) return std::unexpected(each->error());
   if (*offset) {
     Plan plan;
@@ -189,7 +198,7 @@ Outcome<Plan> make_plan(Session& session, const Options& options, const std::str
     const Outcome<std::int64_t> span = parse_duration(**duration);
     return span ? at_time(session, partitions, milliseconds_now() - *span) : std::unexpected(span.error());
   }
-  if (*file) return plan_from_file(session, **file, group, groups);
+  if (options.has("from-file")) return plan_from_file(session, file, group);
   if (options.has("to-current")) return current(session, group, partitions);
   return misused(
       "Option '[reset-offsets]' requires one of the following scenarios: [[to-earliest], [to-current], [to-latest], "
@@ -198,7 +207,7 @@ Outcome<Plan> make_plan(Session& session, const Options& options, const std::str
 
 Outcome<PartitionNames> scope(Session& session, const Options& options, const std::string& group) {
   if (options.has("all-topics")) {
-    const Outcome<CommittedOffsets> committed = committed_offsets(session, group);
+    const Outcome<GroupOffsets> committed = committed_offsets(session, group);
     if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
     PartitionNames partitions;
     for (const auto& [partition, offset] : *committed) partitions.insert(partition);
@@ -209,8 +218,7 @@ Outcome<PartitionNames> scope(Session& session, const Options& options, const st
   return misused("One of the reset scopes should be defined: --all-topics, --topic.");
 }
 
-Outcome<Plan> reset_group(Session& session, const Options& options, const std::string& group,
-                          const std::vector<std::string>& groups) {
+Outcome<Plan> plan_group(Session& session, const Options& options, const std::string& group, const OffsetsFile& file) {
   const Outcome<GroupDescription> description = describe_group(session, group);
   if (!description && description.error().code != api::ErrorCode::group_id_not_found)
     return std::unexpected(at_run_time(in_execution(description.error())));
@@ -222,25 +230,16 @@ Outcome<Plan> reset_group(Session& session, const Options& options, const std::s
   const Outcome<PartitionNames> partitions = scope(session, options, group);
   if (!partitions) return std::unexpected(partitions.error());
   if (const auto checked = check_partitions(session, *partitions); !checked) return std::unexpected(checked.error());
-  Outcome<Plan> plan = make_plan(session, options, group, groups, *partitions);
-  if (!plan) return plan;
-  if (options.has("execute"))
-    if (const auto done = commit_offsets(session, group, *plan); !done) return std::unexpected(done.error());
-  return plan;
-}
-
-std::string csv_field(const std::string& text) {
-  if (text.find_first_of(",\"\r\n") == std::string::npos) return text;
-  std::string quoted = "\"";
-  for (const char c : text) quoted += c == '"' ? std::string("\"\"") : std::string(1, c);
-  return quoted + '"';
+  return make_plan(session, options, group, file, *partitions);
 }
 
 void print_csv(const Plans& plans, bool with_group) {
   for (const auto& [group, plan] : plans)
-    for (const auto& [partition, offset] : plan)
-      say("{}{},{},{}\n", with_group ? csv_field(group) + "," : "", csv_field(partition.topic), partition.index,
-          offset);
+    for (const auto& [partition, offset] : plan) {
+      std::vector<std::string> fields{partition.topic, std::to_string(partition.index), std::to_string(offset)};
+      if (with_group) fields.insert(fields.begin(), group);
+      write_out(csv_line(fields));
+    }
   say("\n");
 }
 
@@ -297,11 +296,20 @@ Outcome<PartitionNames> parse_partitions(Session& session, const std::vector<std
 }
 
 Outcome<void> reset_offsets(Session& session, const Options& options, const std::vector<std::string>& groups) {
+  const Outcome<OffsetsFile> file = read_offsets_file(options, groups);
+  if (!file) return std::unexpected(file.error());
+  // All groups are planned before any is changed, so that a mistake leaves all of them as they were.
   Plans plans;
   for (const std::string& group : groups) {
-    Outcome<Plan> plan = reset_group(session, options, group, groups);
+    Outcome<Plan> plan = plan_group(session, options, group, *file);
     if (!plan) return std::unexpected(plan.error());
     plans[group] = std::move(*plan);
+  }
+  if (options.has("execute")) {
+    for (const auto& [group, plan] : plans) {
+      const auto results = session.wait(admin::alter_group_offsets(session.admin(), group, plan));
+      if (auto status = session.check("alterConsumerGroupOffsets", results); !status) return status;
+    }
   }
   if (options.has("export")) {
     print_csv(plans, options.values("group").size() != 1);

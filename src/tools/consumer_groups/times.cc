@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 
@@ -22,6 +23,11 @@ class Fields {
     if (!value) return fail();
     left_.remove_prefix(digits);
     return *value;
+  }
+  // As in Java's SimpleDateFormat, leading zeros are optional: ".5" is 5 milliseconds.
+  std::int64_t number_up_to(std::size_t digits) {
+    const std::size_t found = std::min({digits, left_.size(), left_.find_first_not_of("0123456789")});
+    return found == 0 ? fail() : number(found);
   }
   void mark(char wanted) {
     if (!left_.starts_with(wanted)) {
@@ -67,17 +73,17 @@ Outcome<std::int64_t> parse_datetime(std::string_view text) {
   Fields fields(text);
   const std::int64_t year = fields.number(4);
   fields.mark('-');
-  const auto month = static_cast<unsigned>(fields.number(2));
+  const auto month = static_cast<unsigned>(fields.number_up_to(2));
   fields.mark('-');
-  const auto day = static_cast<unsigned>(fields.number(2));
+  const auto day = static_cast<unsigned>(fields.number_up_to(2));
   fields.mark('T');
-  const std::int64_t hour = fields.number(2);
+  const std::int64_t hour = fields.number_up_to(2);
   fields.mark(':');
-  const std::int64_t minute = fields.number(2);
+  const std::int64_t minute = fields.number_up_to(2);
   fields.mark(':');
-  const std::int64_t second = fields.number(2);
+  const std::int64_t second = fields.number_up_to(2);
   fields.mark('.');
-  const std::int64_t ms = fields.number(3);
+  const std::int64_t ms = fields.number_up_to(3);
   const std::int64_t zone = take_zone(fields);
   const std::chrono::year_month_day date{std::chrono::year(static_cast<int>(year)), std::chrono::month(month),
                                          std::chrono::day(day)};

@@ -12,9 +12,15 @@ TEST_CASE("a datetime is UTC unless it says otherwise") {
   CHECK(parse_datetime("2020-09-13T10:56:40.002-0130").value() == 1'600'000'000'002);
 }
 
+TEST_CASE("the fields of a datetime need no leading zeros") {
+  CHECK(parse_datetime("2020-9-13T12:26:40.2").value() == 1'600'000'000'002);
+  CHECK(parse_datetime("1970-1-2T3:4:5.0+01").value() == 93'845'000);
+}
+
 TEST_CASE("a datetime that does not exist is refused") {
-  for (const char* text : {"2020-09-13", "someday", "2021-02-29T00:00:00.000", "2020-09-13T24:00:00.000",
-                           "2020-09-13T12:26:40", "2020-09-13T12:26:40.002Zulu", "2020-9-13T12:26:40.002"})
+  for (const char* text :
+       {"2020-09-13", "someday", "2021-02-29T00:00:00.000", "2020-09-13T24:00:00.000", "2020-09-13T12:26:40",
+        "2020-09-13T12:26:40.002Zulu", "2020--13T12:26:40.002", "2020-009-13T12:26:40.002"})
     CHECK_FALSE(parse_datetime(text).has_value());
 }
 

@@ -6,8 +6,6 @@
 #include <array>
 
 #include "client/consumer/fetched_records.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/questions/offsets.h"
@@ -42,7 +40,6 @@ constexpr std::string_view places =
 constexpr std::array<std::string_view, 6> place_names = {"--bootstrap-server", "--topic",       "--num-records",
                                                          "--producer-acks",    "--record-size", "--command-config"};
 constexpr Duration silence_max = Duration::from_seconds(60);
-constexpr std::int32_t change_timeout_ms = 30'000;
 
 // The former command line had no names. Whoever only asks for help gets it.
 Outcome<std::vector<std::string>> with_names(std::span<const std::string> words) {
@@ -108,19 +105,8 @@ Outcome<Plan> read_plan(const Options& options) {
 
 Outcome<void> make_topic(Session& session, const std::string& name) {
   say("Topic \"{}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n", name);
-  messages::CreateTopicsRequest request;
-  messages::CreateTopicsRequest::CreatableTopic& topic = request.topics.emplace_back();
-  topic.name = name;
-  topic.num_partitions = 1;
-  topic.replication_factor = 1;
-  request.timeout_ms = change_timeout_ms;
-  const auto reply = session.ask<messages::CreateTopicsResponse>(request, "createTopics");
-  Outcome<void> made;
-  if (!reply) made = std::unexpected(reply.error());
-  if (reply)
-    for (const auto& result : reply->value.topics)
-      if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-        made = std::unexpected(refused_by_broker(code, result.error_message));
+  const auto made = session.call(
+      "createTopics", admin::create_topic(session.admin(), {.name = name, .partitions = 1, .replication_factor = 1}));
   if (made) return {};
   say("Creation of topic {} failed\n", name);
   return std::unexpected(at_run_time(in_execution(made.error())));

@@ -5,12 +5,9 @@
 
 #include <array>
 
+#include "client/admin/nodes.h"
 #include "foundation/base/whole_number.h"
 #include "machines/metadata/features.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
 #include "tools/frame/arguments.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
@@ -86,22 +83,15 @@ std::string level_text(std::string_view name, std::int16_t level) {
 Outcome<void> describe(Session& session, const Arguments& arguments) {
   const auto node = arguments.integer("--node-id");
   if (node && *node < 0) return terse(fmt::format("Invalid node id {}: must be non-negative.", *node));
-  messages::ApiVersionsRequest request;
-  request.client_software_name = "highwater";
-  request.client_software_version = "4.3";
-  const auto reply =
-      session.ask_node<messages::ApiVersionsResponse>(node.value_or(no_node), request, "describeFeatures");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const auto& told = reply->value;
-  Levels finalized;
-  for (const auto& one : told.finalized_features) finalized[one.name.str()] = one.max_version_level;
-  std::map<std::string, std::pair<std::int16_t, std::int16_t>> supported;
-  for (const auto& one : told.supported_features) supported[one.name.str()] = {one.min_version, one.max_version};
-  const std::string epoch = told.finalized_features_epoch < 0 ? "-" : std::to_string(told.finalized_features_epoch);
-  for (const auto& [name, range] : supported)
+  auto versions = session.call("describeFeatures", admin::describe_versions(session.admin(), node.value_or(no_node)));
+  if (!versions) return std::unexpected(in_execution(versions.error()));
+  Levels& finalized = versions->finalized_features;
+  const std::string epoch = versions->finalized_epoch < 0 ? "-" : std::to_string(versions->finalized_epoch);
+  for (const auto& [name, range] : versions->supported_features)
     say("Feature: {:<40}  SupportedMinVersion: {:<15}  SupportedMaxVersion: {:<15}  FinalizedVersionLevel: {:<15}  "
         "Epoch: {}\n",
-        name, level_text(name, range.first), level_text(name, range.second), level_text(name, finalized[name]), epoch);
+        name, level_text(name, range.lowest), level_text(name, range.highest), level_text(name, finalized[name]),
+        epoch);
   return {};
 }
 
@@ -135,10 +125,10 @@ Outcome<Levels> wanted_levels(const Arguments& arguments) {
   return levels;
 }
 
-// Numbers of FeatureUpdate.UpgradeType.
-std::int8_t kind_of_change(const Arguments& arguments) {
-  if (arguments.command() == "upgrade") return 1;
-  return arguments.has("--unsafe") ? 3 : 2;
+admin::FeatureUpdate::Kind kind_of_change(const Arguments& arguments) {
+  using enum admin::FeatureUpdate::Kind;
+  if (arguments.command() == "upgrade") return upgrade;
+  return arguments.has("--unsafe") ? unsafe_downgrade : safe_downgrade;
 }
 
 Outcome<void> update(Session& session, const Arguments& arguments) {
@@ -146,23 +136,10 @@ Outcome<void> update(Session& session, const Arguments& arguments) {
   if (!levels) return std::unexpected(levels.error());
   if (levels->empty()) return terse(fmt::format("You must specify at least one feature to {}", arguments.command()));
   const bool dry = arguments.has("--dry-run");
-  messages::UpdateFeaturesRequest request;
-  request.validate_only = dry;
-  for (const auto& [name, level] : *levels) {
-    auto& one = request.feature_updates.emplace_back();
-    one.feature = name;
-    one.max_version_level = level;
-    one.upgrade_type = kind_of_change(arguments);
-  }
-  const auto reply = session.ask<messages::UpdateFeaturesResponse>(request, "updateFeatures");
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  const api::ErrorCode all = api::error_from_wire(reply->value.error_code);
+  const admin::FeatureUpdate change{.levels = *levels, .kind = kind_of_change(arguments), .validate_only = dry};
   std::map<std::string, Refusal> refused;
-  if (all != api::ErrorCode::none)
-    for (const auto& [name, level] : *levels) refused[name] = refused_by_broker(all, reply->value.error_message);
-  for (const auto& result : reply->value.results)
-    if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-      refused[result.feature.str()] = refused_by_broker(code, result.error_message);
+  for (const auto& [name, status] : session.wait(admin::update_features(session.admin(), change)))
+    if (!status) refused[name] = session.refusal(status.error(), "updateFeatures");
 
   const std::string_view command = arguments.command();
   for (const auto& [name, level] : *levels) {

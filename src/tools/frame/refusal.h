@@ -42,16 +42,16 @@ inline std::unexpected<Refusal> terse(std::string text) { return thrown(std::str
 // the text is the one that Kafka's clients put there.
 Refusal refused_by_broker(api::ErrorCode code);
 Refusal refused_by_broker(api::ErrorCode code, std::string_view words);
-// With the words of an answer's field, which may be missing.
-template <class Text>
-Refusal refused_by_broker(api::ErrorCode code, const std::optional<Text>& words) {
-  return words ? refused_by_broker(code, words->view()) : refused_by_broker(code);
-}
 
 // As Java wraps what happened elsewhere.
 Refusal wrapped(std::string_view type, const Refusal& refusal);
 inline Refusal in_execution(const Refusal& refusal) {
   return wrapped("java.util.concurrent.ExecutionException", refusal);
+}
+template <class T>
+Outcome<T> in_execution(Outcome<T> outcome) {
+  if (!outcome) return std::unexpected(in_execution(outcome.error()));
+  return outcome;
 }
 inline Refusal at_run_time(const Refusal& refusal) { return wrapped("java.lang.RuntimeException", refusal); }
 

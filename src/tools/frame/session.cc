@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "client/admin/admin_settings.h"
 #include "io/address_text.h"
 #include "io/linux/addresses.h"
+#include "protocol/api/api_table.h"
 #include "tools/frame/console.h"
 #include "tools/frame/settings.h"
 #include "tools/frame/text_file.h"
@@ -45,10 +47,10 @@ Outcome<std::vector<io::Address>> find_servers(std::string_view key, const Conne
   return addresses;
 }
 
-// "RemoveRaftVoterRequest" is REMOVE_RAFT_VOTER to Java.
+// "RemoveRaftVoter" is REMOVE_RAFT_VOTER to Java.
 std::string constant_name(std::string_view request) {
   std::string name;
-  for (const char c : request.substr(0, request.size() - std::string_view("Request").size())) {
+  for (const char c : request) {
     const bool begins = c >= 'A' && c <= 'Z';
     if (begins && !name.empty()) name += '_';
     name += begins ? c : static_cast<char>(c - 'a' + 'A');
@@ -100,7 +102,7 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
                                                     : client::ClusterOptions::Creation::forbidden};
   if (controllers) options.nodes = client::ClusterOptions::Nodes::controllers;
   client::read_cluster(reader, options);
-  const Duration call_timeout = reader.milliseconds("default.api.timeout.ms", 60'000);
+  const admin::Options call_options = admin::read_options(reader);
   if (reader.wrong()) return not_created(wrong_setting(*reader.wrong()).error().text);
   warn_about_settings(connection);
   Outcome<std::vector<io::Address>> servers =
@@ -112,9 +114,10 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   if (!reactor) return thrown("org.apache.kafka.common.KafkaException", reactor.error().text);
   session->reactor_ = std::move(*reactor);
   options.bootstrap = std::move(*servers);
-  session->call_timeout_ = call_timeout;
+  session->options_ = call_options;
   session->to_ = connection.to;
   session->for_people_ = connection.audience == Connection::Audience::people;
+  if (session->for_people_) session->options_.unreachable_timeout = absence_max;
   session->servers_ = connection.servers;
   session->cluster_ = std::make_unique<client::Cluster>(*session->reactor_, std::move(options));
   return session;
@@ -128,12 +131,7 @@ bool Attempts::again() {
 }
 
 client::ClientResult<Session::ChannelPtr> Session::channel(NodeId node) {
-  if (node == no_node && !to_controllers()) return wait_for_node(cluster_->any_channel());
-  if (node == no_node && cluster_->controller() == no_node) {
-    const client::ClientResult<void> refreshed = wait_for_node(cluster_->refresh({}));
-    if (!refreshed) return std::unexpected(refreshed.error());
-  }
-  if (node == no_node) node = cluster_->controller();
+  if (node == no_node) return wait_for_node(cluster_->any_channel());
   if (!cluster_->brokers().contains(node)) {
     const client::ClientResult<void> refreshed = wait_for_node(cluster_->refresh({}));
     if (!refreshed) return std::unexpected(refreshed.error());
@@ -141,39 +139,41 @@ client::ClientResult<Session::ChannelPtr> Session::channel(NodeId node) {
   return wait_for_node(cluster_->channel(node));
 }
 
-Outcome<Session::Received> Session::exchange(NodeId node, const Encoder& encoder, std::string_view call,
-                                             std::string_view request) {
-  for (Attempts attempts(*reactor_, for_people_ ? absence_max : call_timeout_);;) {
-    const client::ClientResult<ChannelPtr> open = channel(node);
-    link::LinkError error = open ? link::LinkError::disconnected : open.error().link;
-    if (open) {
-      std::optional<link::Channel::Outgoing> outgoing = encoder(**open);
-      if (!outgoing) return not_spoken(**open, request);
-      const std::int16_t version = outgoing->version;
-      link::LinkResult<link::Answer> answer = wait((*open)->exchange(std::move(*outgoing)));
-      if (answer) return Received{std::move(*answer), version};
-      error = answer.error();
-    }
-    const bool hopeless = error == link::LinkError::malformed;
-    if (for_people_) {
-      if (hopeless || !attempts.again()) return terse(trouble(node, error));
-      continue;
-    }
-    tell_trouble(node, error);
-    if (hopeless) return std::unexpected(not_understood());
-    if (!attempts.again())
-      return thrown(fmt::format("{}TimeoutException", errors),
-                    fmt::format("Timed out waiting for a node assignment. Call: {}", call));
-  }
+Outcome<void> Session::probe() {
+  if (!for_people_) return {};
+  const client::ClientResult<ChannelPtr> open = channel(no_node);
+  if (open) return {};
+  const bool may_be_starting =
+      open.error().link == link::LinkError::unreachable || open.error().link == link::LinkError::disconnected;
+  if (may_be_starting) return {};
+  return std::unexpected(refusal({.cause = open.error()}, {}));
 }
 
-std::unexpected<Refusal> Session::not_spoken(const link::Channel& channel, std::string_view request) const {
-  const bool is_broker = channel.version_of(api::ApiKey::metadata, 0, INT16_MAX).has_value();
-  if (for_people_ && !is_broker)
-    return terse(fmt::format("{} is the port of a controller, and clients speak to a broker: it has a port of its own",
-                             io::address_text(channel.address())));
-  return thrown(fmt::format("{}UnsupportedVersionException", errors),
-                fmt::format("The node does not support {}", constant_name(request)));
+void Session::on_retry(const admin::Error& error) {
+  if (!for_people_ && !error.from_broker()) tell_trouble(error.node, error.cause.link);
+}
+
+Refusal Session::refusal(const admin::Error& error, std::string_view name) const {
+  const client::ClientError& cause = error.cause;
+  if (error.message) return refused_by_broker(cause.code, *error.message);
+  if (error.from_broker())
+    return cause.detail.empty() ? refused_by_broker(cause.code) : refused_by_broker(cause.code, cause.detail);
+  if (error.is_unsupported()) {
+    if (for_people_ && error.request == api::ApiKey::metadata)
+      return terse(
+                 fmt::format("{} is the port of a controller, and clients speak to a broker: it has a port of its own",
+                             servers_))
+          .error();
+    return refused_by_broker(
+        api::ErrorCode::unsupported_version,
+        "The node does not support " + constant_name(api::find_api(std::to_underlying(error.request))->name));
+  }
+  if (for_people_) return terse(trouble(error.node, cause.link)).error();
+  if (cause.link == link::LinkError::malformed)
+    return thrown("org.apache.kafka.common.KafkaException", trouble(error.node, cause.link)).error();
+  return thrown(fmt::format("{}TimeoutException", errors),
+                fmt::format("Timed out waiting for a node assignment. Call: {}", name))
+      .error();
 }
 
 Outcome<void> Session::reach(NodeId node) {
@@ -198,19 +198,15 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   const std::string place = is_told ? io::address_text(known->second) : servers_;
   if (error == link::LinkError::malformed)
     return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?", place);
+  if (!is_told && node != no_node && !cluster_->brokers().empty())
+    return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told)
     return fmt::format("Broker {} says that it is at {}, where it cannot be reached: see its advertised.listeners",
                        node, place);
-  return fmt::format(
-      "No answer from {}: is the server running, and is this its port?{}", place,
-      for_people_ || call_timeout_ == Duration{} ? "" : fmt::format(" Trying for {} s", call_timeout_.ms() / 1000));
-}
-
-Refusal Session::not_understood() {
-  return {.type = "org.apache.kafka.common.KafkaException",
-          .text = "The answer is not one of Kafka's protocol",
-          .cause = {},
-          .suppressed = {}};
+  return fmt::format("No answer from {}: is the server running, and is this its port?{}", place,
+                     for_people_ || options_.call_timeout == Duration{}
+                         ? ""
+                         : fmt::format(" Trying for {} s", options_.call_timeout.ms() / 1000));
 }
 
 }  // namespace highwater::tools

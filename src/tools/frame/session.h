@@ -1,6 +1,5 @@
-// One cluster as a tool sees it: blocking calls, one after the other, on a reactor of the tool's own. A call is
-// repeated over lost connections until its time is over, as Apache's admin client does; what a broker answers is the
-// tool's to judge. Kafka: KafkaAdminClient, AdminClientConfig.
+// A tool's connection to a cluster. It owns the reactor, runs the client's tasks to completion, and words their errors
+// as Apache's tools do. Routing and retries are in client/admin.
 #pragma once
 
 #include <algorithm>
@@ -9,11 +8,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
+#include "client/admin/client.h"
 #include "client/cluster/cluster.h"
 #include "foundation/base/properties.h"
-#include "foundation/wire/reader.h"
 #include "io/linux/linux_reactor.h"
 #include "link/channel.h"
 #include "tools/frame/arguments.h"
@@ -21,6 +21,8 @@
 #include "tools/frame/refusal.h"
 
 namespace highwater::tools {
+
+namespace admin = client::admin;
 
 // Where a tool connects and how. `properties` are those of --command-config.
 struct Connection {
@@ -38,26 +40,7 @@ Outcome<Properties> read_command_config(const std::optional<std::string>& path);
 Outcome<Connection> read_connection(const Options& options);
 Outcome<Connection> read_connection(const Arguments& arguments);
 
-// A decoded answer; its views lie in the frame.
-template <class Response>
-struct Reply {
-  Slice frame;
-  Response value;
-  std::int16_t version = 0;
-};
-
-// How a call is named in Kafka's timeouts, as in "listTopics", and the newest version of its request that the caller
-// fills.
-struct Call {
-  Call(const char* told) : name(told) {}       // NOLINT: most calls are but a name
-  Call(std::string_view told) : name(told) {}  // NOLINT
-  Call(const char* told, std::int16_t version) : name(told), newest(version) {}
-
-  std::string_view name;
-  std::int16_t newest = INT16_MAX;
-};
-
-// A question that is asked again, after longer and longer pauses, until the time of a call is over.
+// Paces a tool that polls for a state of the cluster, such as a new replica. Not for retrying failed requests.
 class Attempts {
  public:
   Attempts(io::LinuxReactor& reactor, Duration limit) : reactor_(&reactor), deadline_(reactor.now() + limit) {}
@@ -70,7 +53,7 @@ class Attempts {
   Duration pause_ = Duration::from_ms(100);
 };
 
-class Session {
+class Session final : private admin::RetryListener {
  public:
   // Refuses addresses that are none, and settings that this client does not have.
   static Outcome<std::unique_ptr<Session>> open(const Connection& connection);
@@ -108,41 +91,35 @@ class Session {
   void tell_trouble(NodeId node, link::LinkError error);
   // Connects to a broker, once; or says the same as tell_trouble().
   Outcome<void> reach(NodeId node);
-  Attempts attempts() { return {*reactor_, call_timeout_}; }
-  void limit_calls(Duration limit) { call_timeout_ = limit; }
+  Attempts attempts() { return {*reactor_, options_.call_timeout}; }
+  void limit_calls(Duration limit) { options_.call_timeout = limit; }
 
-  template <class Response, class Request>
-  Outcome<Reply<Response>> ask(const Request& request, Call call) {
-    return ask_node<Response>(no_node, request, call);
+  admin::Client admin() { return {cluster_.get(), options_, this}; }
+  // `name` is the call's name in the timeout messages of Apache's client, such as "listTopics".
+  Refusal refusal(const admin::Error& error, std::string_view name) const;
+
+  // Runs an admin call.
+  template <class T>
+  Outcome<T> call(std::string_view name, io::Task<admin::Result<T>> task) {
+    if (const Outcome<void> probed = probe(); !probed) return std::unexpected(probed.error());
+    admin::Result<T> result = wait(std::move(task));
+    if (!result) return std::unexpected(refusal(result.error(), name));
+    if constexpr (std::is_void_v<T>) {
+      return {};
+    } else {
+      return std::move(*result);
+    }
   }
-  // One node; no_node is any broker, and of controllers the one that leads.
-  template <class Response, class Request>
-  Outcome<Reply<Response>> ask_node(NodeId node, const Request& request, Call call) {
-    const auto key = static_cast<api::ApiKey>(Request::message_key);
-    const std::int16_t stable = Request::latest_unstable ? Request::highest_version - 1 : Request::highest_version;
-    const std::int16_t newest = std::min(call.newest, stable);
-    const Encoder encoder = [&](link::Channel& channel) -> std::optional<link::Channel::Outgoing> {
-      const std::optional<std::int16_t> version = channel.version_of(key, Request::lowest_version, newest);
-      if (!version || !representable(request, *version)) return std::nullopt;
-      link::Channel::Outgoing outgoing = channel.begin(key, *version);
-      encode(outgoing.writer, request, *version);
-      return outgoing;
-    };
-    Outcome<Received> received = exchange(node, encoder, call.name, Request::message_name);
-    if (!received) return std::unexpected(received.error());
-    Reply<Response> reply{.frame = std::move(received->answer.frame), .value = {}, .version = received->version};
-    wire::Reader reader(received->answer.body);
-    if (!decode(reader, reply.version, reply.value)) return std::unexpected(not_understood());
-    return reply;
+  // The first error among per-item results.
+  template <class Key, class Value>
+  Outcome<void> check(std::string_view name, const admin::Results<Key, Value>& results) const {
+    if (const admin::Status status = admin::first_error(results); !status)
+      return std::unexpected(refusal(status.error(), name));
+    return {};
   }
 
  private:
-  using Encoder = std::move_only_function<std::optional<link::Channel::Outgoing>(link::Channel&) const>;
   using ChannelPtr = std::shared_ptr<link::Channel>;
-  struct Received {
-    link::Answer answer;
-    std::int16_t version;
-  };
   static constexpr Duration forever = Duration::from_seconds(1'000'000'000);
   // For people: how long a port that takes a connection may say nothing.
   static constexpr Duration silence_max = Duration::from_seconds(10);
@@ -153,7 +130,9 @@ class Session {
   static io::Task<void> keep(io::Task<T> task, std::optional<T>& result) {
     result.emplace(co_await std::move(task));
   }
-  Outcome<Received> exchange(NodeId node, const Encoder& encoder, std::string_view call, std::string_view request);
+  void on_retry(const admin::Error& error) override;
+  // The short verbs give up early on a port that accepts connections and stays silent.
+  Outcome<void> probe();
   client::ClientResult<ChannelPtr> channel(NodeId node);
   // wait() for a connection, but not for longer than people like to.
   template <class T>
@@ -166,15 +145,12 @@ class Session {
     return std::unexpected(client::ClientError::of(link::LinkError::timed_out));
   }
   std::string trouble(NodeId node, link::LinkError error) const;
-  // The node has no such API.
-  std::unexpected<Refusal> not_spoken(const link::Channel& channel, std::string_view request) const;
-  static Refusal not_understood();
 
   std::unique_ptr<io::LinuxReactor> reactor_;
   std::unique_ptr<client::Cluster> cluster_;
   Connection::To to_ = Connection::To::brokers;
   std::string servers_;  // as they were typed
-  Duration call_timeout_ = Duration::from_seconds(60);
+  admin::Options options_;
   bool for_people_ = false;
   bool trouble_told_ = false;
 };

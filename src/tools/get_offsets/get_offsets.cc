@@ -73,9 +73,10 @@ Outcome<void> print_offsets(const Options& options, const Connection& connection
   if (!session) return std::unexpected(session.error());
   const Outcome<Catalog> catalog = ask_catalog(**session);
   if (!catalog) return std::unexpected(in_execution(catalog.error()));
-  const PartitionNames partitions = patterns->choose(*catalog);
-  if (partitions.empty()) return terse("Could not match any topic-partitions with the specified filters");
-  const Outcome<FoundOffsets> offsets = ask_offsets(**session, partitions, *time);
+  const Outcome<PartitionNames> partitions = patterns->choose(*catalog);
+  if (!partitions) return std::unexpected(partitions.error());
+  if (partitions->empty()) return terse("Could not match any topic-partitions with the specified filters");
+  const Outcome<FoundOffsets> offsets = ask_offsets(**session, *partitions, *time);
   if (!offsets) return std::unexpected(offsets.error());
 
   std::vector<std::pair<std::string, std::string>>

@@ -63,19 +63,18 @@ Outcome<PartitionPatterns> PartitionPatterns::read(const Options& options) {
   return patterns;
 }
 
-bool PartitionPatterns::takes(const PartitionName& partition) const {
-  if (!only_.empty() && !only_.contains(partition.index)) return false;
-  return std::ranges::any_of(patterns_, [&partition](const Pattern& pattern) {
-    return partition.index >= pattern.from && partition.index < pattern.below && pattern.topics.takes(partition.topic);
-  });
-}
-
-PartitionNames PartitionPatterns::choose(const Catalog& catalog) const {
+Outcome<PartitionNames> PartitionPatterns::choose(const Catalog& catalog) const {
   PartitionNames chosen;
   for (const auto& [name, topic] : catalog.topics) {
     if (without_internal_ && api::is_internal_topic(name)) continue;
-    for (const auto& [index, leader] : topic.leaders)
-      if (const PartitionName partition{name, index}; takes(partition)) chosen.insert(partition);
+    for (const Pattern& pattern : patterns_) {
+      const Outcome<bool> matches = pattern.topics.takes(name);
+      if (!matches) return std::unexpected(matches.error());
+      if (!*matches) continue;
+      for (const auto& [index, leader] : topic.leaders)
+        if (index >= pattern.from && index < pattern.below && (only_.empty() || only_.contains(index)))
+          chosen.insert({name, index});
+    }
   }
   return chosen;
 }

@@ -16,7 +16,7 @@ class PartitionPatterns {
  public:
   static Outcome<PartitionPatterns> read(const Options& options);
 
-  PartitionNames choose(const Catalog& catalog) const;
+  Outcome<PartitionNames> choose(const Catalog& catalog) const;
 
  private:
   struct Pattern {
@@ -26,7 +26,6 @@ class PartitionPatterns {
   };
 
   static Outcome<Pattern> parse(std::string_view text);
-  bool takes(const PartitionName& partition) const;
 
   std::vector<Pattern> patterns_;
   std::set<std::int32_t> only_;  // empty: all

@@ -5,12 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
+#include "client/admin/replicas.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
+#include "tools/frame/json_file.h"
 #include "tools/frame/text_file.h"
 #include "tools/frame/words.h"
 #include "tools/questions/catalog.h"
@@ -73,23 +72,15 @@ Outcome<std::int8_t> read_type(const Options& options) {
 Outcome<PartitionNames> read_file(const std::string& path) {
   const Outcome<std::string> text = read_whole_file(path);
   if (!text) return std::unexpected(at_run_time(text.error()));
-  const auto json = nlohmann::json::parse(*text, nullptr, false);
-  if (json.is_discarded() || !json.is_object())
-    return thrown(std::string(operation_type), "Replica election data is empty");
-  const auto list = json.find("partitions");
-  if (list == json.end() || !list->is_array())
-    return thrown(std::string(operation_type), "Replica election data is missing \"partitions\" field");
+  Outcome<JsonFile> json = JsonFile::parse(*text, path);
+  if (!json) return std::unexpected(json.error());
   PartitionNames partitions;
   std::vector<std::string> twice;
-  for (const auto& one : *list) {
-    const auto topic = one.find("topic"), partition = one.find("partition");
-    if (!one.is_object() || topic == one.end() || !topic->is_string() || partition == one.end() ||
-        !partition->is_number_integer())
-      return thrown(std::string(operation_type),
-                    fmt::format("Each partition needs a topic and a partition: {}", one.dump()));
-    const PartitionName name{topic->get<std::string>(), partition->get<std::int32_t>()};
+  for (const JsonValue& one : json->list(json->field(json->root(), "partitions"))) {
+    const PartitionName name{json->text(json->field(one, "topic")), json->int32(json->field(one, "partition"))};
     if (!partitions.insert(name).second && !holds(twice, name.text())) twice.push_back(name.text());
   }
+  if (!json->status()) return std::unexpected(json->status().error());
   if (twice.empty()) return partitions;
   return thrown(std::string(operation_type),
                 fmt::format("Replica election data contains duplicate partitions: [{}]", fmt::join(twice, ", ")));
@@ -127,34 +118,20 @@ std::unexpected<Refusal> not_tried(const Refusal& why) {
 }
 
 Outcome<void> elect(Session& session, std::int8_t type, const std::optional<PartitionNames>& partitions) {
-  messages::ElectLeadersRequest request;
-  request.election_type = type;
-  request.timeout_ms = election_timeout_ms;
-  if (!partitions) request.topic_partitions.reset();
-  if (partitions)
-    for (const PartitionName& partition : *partitions) {
-      if (request.topic_partitions->empty() || !(request.topic_partitions->back().topic == partition.topic))
-        request.topic_partitions->emplace_back().topic = wire::Text(partition.topic);
-      request.topic_partitions->back().partitions.push_back(partition.index);
-    }
-  const auto reply = session.ask<messages::ElectLeadersResponse>(request, "electLeaders");
-  if (!reply) return not_tried(reply.error());
-  if (const api::ErrorCode code = api::error_from_wire(reply->value.error_code); code != api::ErrorCode::none)
-    return not_tried(refused_by_broker(code));
+  const auto results = session.call(
+      "electLeaders", admin::elect_leaders(session.admin(), static_cast<admin::ElectionType>(type), partitions));
+  if (!results) return not_tried(results.error());
   PartitionNames elected, unneeded;
   std::map<PartitionName, Refusal> refusals;
-  for (const auto& topic : reply->value.replica_election_results)
-    for (const auto& one : topic.partition_result) {
-      const PartitionName partition{topic.topic.str(), one.partition_id};
-      const api::ErrorCode code = api::error_from_wire(one.error_code);
-      if (code == api::ErrorCode::none) {
-        elected.insert(partition);
-      } else if (code == api::ErrorCode::election_not_needed) {
-        unneeded.insert(partition);
-      } else {
-        refusals.emplace(partition, refused_by_broker(code, one.error_message));
-      }
+  for (const auto& [partition, status] : *results) {
+    if (status) {
+      elected.insert(partition);
+    } else if (status.error().is(api::ErrorCode::election_not_needed)) {
+      unneeded.insert(partition);
+    } else {
+      refusals.emplace(partition, session.refusal(status.error(), "electLeaders"));
     }
+  }
   const std::string_view type_name = election_types[static_cast<std::size_t>(type)];
   if (!elected.empty())
     say("Successfully completed leader election ({}) for partitions {}\n", type_name, names_of(elected));

@@ -6,9 +6,8 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/log_dirs.h"
 #include "foundation/base/whole_number.h"
-#include "protocol/messages/describe_log_dirs_request.h"
-#include "protocol/messages/describe_log_dirs_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/words.h"
@@ -35,7 +34,8 @@ Outcome<std::vector<std::string>> read_list(const Options& options, std::string_
   const auto text = options.text(name);
   if (!text) return std::unexpected(text.error());
   std::vector<std::string> words;
-  for (const std::string_view word : split(text->value_or(""), ','))
+  const std::string list = text->value_or("");
+  for (const std::string_view word : split(list, ','))
     if (!word.empty()) words.emplace_back(word);
   return words;
 }
@@ -56,31 +56,24 @@ Outcome<std::set<NodeId>> read_brokers(const Options& options) {
 std::string dump(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 Outcome<Json> ask_broker(Session& session, NodeId broker, const std::vector<std::string>& topics) {
-  messages::DescribeLogDirsRequest request;
-  request.topics.reset();
-  const auto reply = session.ask_node<messages::DescribeLogDirsResponse>(broker, request, "describeLogDirs");
-  if (!reply) return std::unexpected(reply.error());
-  const api::ErrorCode error = api::error_from_wire(reply->value.error_code);
-  if (error != api::ErrorCode::none) return std::unexpected(in_execution(refused_by_broker(error)));
+  const auto described = session.call("describeLogDirs", admin::describe_log_dirs(session.admin(), broker));
+  if (!described) return std::unexpected(in_execution(described.error()));
   Json directories = Json::array();
-  for (const auto& result : reply->value.results) {
+  for (const admin::DescribedDirectory& directory : *described) {
     std::map<PartitionName, Json> partitions;
-    for (const auto& topic : result.topics) {
-      const std::string name = topic.name.str();
-      if (!topics.empty() && !holds(topics, name)) continue;
-      for (const auto& one : topic.partitions) {
-        const PartitionName partition{name, one.partition_index};
-        partitions[partition] = {{"partition", partition.text()},
-                                 {"size", one.partition_size},
-                                 {"offsetLag", one.offset_lag},
-                                 {"isFuture", one.is_future_key}};
-      }
+    for (const admin::DescribedLog& log : directory.logs) {
+      if (!topics.empty() && !holds(topics, log.topic)) continue;
+      const PartitionName partition{log.topic, log.partition};
+      partitions[partition] = {{"partition", partition.text()},
+                               {"size", log.size_bytes},
+                               {"offsetLag", log.lag},
+                               {"isFuture", log.place == admin::LogPlace::future}};
     }
     Json rows = Json::array();
     for (auto& [partition, row] : partitions) rows.push_back(std::move(row));
-    const api::ErrorCode code = api::error_from_wire(result.error_code);
+    const api::ErrorCode code = directory.code;
     const Json problem = code == api::ErrorCode::none ? Json(nullptr) : Json(refused_by_broker(code).type);
-    directories.push_back({{"partitions", rows}, {"error", problem}, {"logDir", result.log_dir.str()}});
+    directories.push_back({{"partitions", rows}, {"error", problem}, {"logDir", directory.path}});
   }
   return Json{{"broker", broker}, {"logDirs", directories}};
 }

@@ -6,13 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
+#include "client/admin/nodes.h"
 #include "tools/frame/arguments.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
@@ -49,41 +43,16 @@ constexpr std::array commands = {
 constexpr ProgramRule program{"kafka-metadata-quorum", "This tool describes kraft metadata quorum status.",
                               program_arguments, commands};
 
-constexpr std::int32_t change_timeout_ms = 60'000;
-
-using Quorum = Reply<messages::DescribeQuorumResponse>;
-using Partition = messages::describe_quorum_response_parts::PartitionData;
-using Replica = messages::describe_quorum_response_parts::ReplicaState;
-
-Outcome<Quorum> ask_quorum(Session& session, Call call) {
-  messages::DescribeQuorumRequest request;
-  auto& topic = request.topics.emplace_back();
-  topic.topic_name = api::cluster_metadata_topic;
-  topic.partitions.emplace_back();
-  Outcome<Quorum> reply = session.ask<messages::DescribeQuorumResponse>(request, call);
-  if (!reply) return std::unexpected(in_execution(reply.error()));
-  api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-  if (code != api::ErrorCode::none)
-    return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
-  if (reply->value.topics.size() != 1 || reply->value.topics.front().partitions.size() != 1)
-    return std::unexpected(in_execution(refused_by_broker(api::ErrorCode::unknown_server_error)));
-  const Partition& partition = reply->value.topics.front().partitions.front();
-  code = api::error_from_wire(partition.error_code);
-  if (code != api::ErrorCode::none)
-    return std::unexpected(in_execution(refused_by_broker(code, partition.error_message)));
-  return reply;
-}
+using Quorum = admin::QuorumDescription;
+using Replica = admin::QuorumReplica;
 
 std::string node_text(const Quorum& quorum, const Replica& replica) {
-  std::string text = fmt::format("{{\"id\": {}", replica.replica_id);
-  if (!replica.replica_directory_id.is_zero())
-    text += fmt::format(", \"directoryId\": \"{}\"", replica.replica_directory_id.to_text());
+  std::string text = fmt::format("{{\"id\": {}", replica.id);
+  if (!replica.directory.is_zero()) text += fmt::format(", \"directoryId\": \"{}\"", replica.directory.to_text());
   std::vector<std::string> endpoints;
-  for (const auto& node : quorum.value.nodes)
-    if (node.node_id == replica.replica_id)
-      for (const auto& listener : node.listeners)
-        endpoints.push_back(fmt::format(
-            "\"{}\"", NewController::Listener{listener.name.str(), listener.host.str(), listener.port}.text()));
+  if (const auto found = quorum.endpoints.find(replica.id); found != quorum.endpoints.end())
+    for (const auto& [listener, host, port] : found->second)
+      endpoints.push_back(fmt::format("\"{}\"", NewController::Listener{listener, host, port}.text()));
   if (!endpoints.empty()) text += fmt::format(", \"endpoints\": [{}]", fmt::join(endpoints, ", "));
   return text + '}';
 }
@@ -95,15 +64,15 @@ std::string nodes_text(const Quorum& quorum, const std::vector<Replica>& replica
 }
 
 // The leader among the voters; a quorum without one answers nothing.
-const Replica* find_leader(const Partition& partition) {
-  const auto found = std::ranges::find(partition.current_voters, partition.leader_id, &Replica::replica_id);
-  return found == partition.current_voters.end() ? nullptr : &*found;
+const Replica* find_leader(const Quorum& quorum) {
+  const auto found = std::ranges::find(quorum.voters, quorum.leader, &Replica::id);
+  return found == quorum.voters.end() ? nullptr : &*found;
 }
 
-void print_status(Session& session, const Quorum& quorum, const Partition& partition, const Replica& leader) {
-  const Replica& slowest = *std::ranges::min_element(partition.current_voters, {}, &Replica::log_end_offset);
+void print_status(Session& session, const Quorum& quorum, const Replica& leader) {
+  const Replica& slowest = *std::ranges::min_element(quorum.voters, {}, &Replica::log_end_offset);
   std::int64_t lag_ms = -1;
-  if (leader.replica_id == slowest.replica_id) {
+  if (leader.id == slowest.id) {
     lag_ms = 0;
   } else if (leader.last_caught_up_timestamp >= 0 && slowest.last_caught_up_timestamp >= 0) {
     lag_ms = leader.last_caught_up_timestamp - slowest.last_caught_up_timestamp;
@@ -111,12 +80,12 @@ void print_status(Session& session, const Quorum& quorum, const Partition& parti
   say("ClusterId:              {}\nLeaderId:               {}\nLeaderEpoch:            {}\n"
       "HighWatermark:          {}\nMaxFollowerLag:         {}\nMaxFollowerLagTimeMs:   {}\n"
       "CurrentVoters:          {}\nCurrentObservers:       {}\n",
-      session.cluster().cluster_id(), partition.leader_id, partition.leader_epoch, partition.high_watermark,
-      leader.log_end_offset - slowest.log_end_offset, lag_ms, nodes_text(quorum, partition.current_voters),
-      nodes_text(quorum, partition.observers));
+      session.cluster().cluster_id(), quorum.leader, quorum.epoch, quorum.high_watermark,
+      leader.log_end_offset - slowest.log_end_offset, lag_ms, nodes_text(quorum, quorum.voters),
+      nodes_text(quorum, quorum.observers));
 }
 
-void print_replication(Session& session, const Partition& partition, const Replica& leader, bool as_ages) {
+void print_replication(Session& session, const Quorum& quorum, const Replica& leader, bool as_ages) {
   const std::int64_t now = session.reactor().wall_now().ms;
   const auto time_text = [&](std::int64_t time) {
     return time < 0 || !as_ages ? std::to_string(time)
@@ -125,15 +94,15 @@ void print_replication(Session& session, const Partition& partition, const Repli
   std::vector<TableRow> rows = {
       {"NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status"}};
   const auto add = [&](const Replica& replica, std::string_view status) {
-    rows.push_back(
-        {std::to_string(replica.replica_id), replica.replica_directory_id.to_text(),
-         std::to_string(replica.log_end_offset), std::to_string(leader.log_end_offset - replica.log_end_offset),
-         time_text(replica.last_fetch_timestamp), time_text(replica.last_caught_up_timestamp), std::string(status)});
+    rows.push_back({std::to_string(replica.id), replica.directory.to_text(), std::to_string(replica.log_end_offset),
+                    std::to_string(leader.log_end_offset - replica.log_end_offset),
+                    time_text(replica.last_fetch_timestamp), time_text(replica.last_caught_up_timestamp),
+                    std::string(status)});
   };
   add(leader, "Leader");
-  for (const Replica& voter : partition.current_voters)
-    if (voter.replica_id != leader.replica_id) add(voter, "Follower");
-  for (const Replica& observer : partition.observers) add(observer, "Observer");
+  for (const Replica& voter : quorum.voters)
+    if (voter.id != leader.id) add(voter, "Follower");
+  for (const Replica& observer : quorum.observers) add(observer, "Observer");
   print_table(rows);
 }
 
@@ -147,15 +116,15 @@ Outcome<void> describe(Session& session, const Arguments& arguments) {
     return terse("The option --human-readable is only supported along with --replication");
   // Tells the id of the cluster. Where nobody answers, the next question says so, in the name of this one.
   if (status) static_cast<void>(session.wait(session.cluster().refresh({})));
-  const Outcome<Quorum> quorum = ask_quorum(session, status ? "listNodes" : "describeMetadataQuorum");
-  if (!quorum) return std::unexpected(quorum.error());
-  const Partition& partition = quorum->value.topics.front().partitions.front();
-  const Replica* leader = find_leader(partition);
+  const Outcome<Quorum> quorum =
+      session.call(status ? "listNodes" : "describeMetadataQuorum", admin::describe_quorum(session.admin()));
+  if (!quorum) return std::unexpected(in_execution(quorum.error()));
+  const Replica* leader = find_leader(*quorum);
   if (leader == nullptr) return thrown("java.util.NoSuchElementException", "No value present");
   if (status) {
-    print_status(session, *quorum, partition, *leader);
+    print_status(session, *quorum, *leader);
   } else {
-    print_replication(session, partition, *leader, arguments.has("--human-readable"));
+    print_replication(session, *quorum, *leader, arguments.has("--human-readable"));
   }
   return {};
 }
@@ -166,22 +135,16 @@ Outcome<void> add_controller(Session& session, const Arguments& arguments, const
   const Outcome<NewController> controller = read_new_controller(connection.properties);
   if (!controller) return std::unexpected(controller.error());
   std::vector<std::string> endpoints;
-  messages::AddRaftVoterRequest request;
-  request.cluster_id.reset();
-  request.timeout_ms = change_timeout_ms;
-  request.voter_id = controller->id;
-  request.voter_directory_id = controller->directory;
+  std::vector<admin::Endpoint> listeners;
   for (const NewController::Listener& listener : controller->listeners) {
-    request.listeners.push_back({listener.name, listener.host, listener.port});
+    listeners.push_back({listener.name, listener.host, listener.port});
     endpoints.push_back(listener.text());
   }
   const bool dry = arguments.has("--dry-run");
   if (!dry) {
-    const auto reply = session.ask<messages::AddRaftVoterResponse>(request, "addRaftVoter");
-    if (!reply) return std::unexpected(in_execution(reply.error()));
-    const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-    if (code != api::ErrorCode::none)
-      return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
+    const auto added = session.call(
+        "addRaftVoter", admin::add_voter(session.admin(), controller->id, controller->directory, listeners));
+    if (!added) return std::unexpected(in_execution(added.error()));
   }
   say("{} controller {} with directory id {} and endpoints: {}\n", dry ? "DRY RUN of adding" : "Added", controller->id,
       controller->directory.to_text(), fmt::join(endpoints, ", "));
@@ -199,15 +162,8 @@ Outcome<void> remove_controller(Session& session, const Arguments& arguments) {
                                              : "Input string with incorrect length"));
   const bool dry = arguments.has("--dry-run");
   if (!dry) {
-    messages::RemoveRaftVoterRequest request;
-    request.cluster_id.reset();
-    request.voter_id = id;
-    request.voter_directory_id = *directory;
-    const auto reply = session.ask<messages::RemoveRaftVoterResponse>(request, "removeRaftVoter");
-    if (!reply) return std::unexpected(in_execution(reply.error()));
-    const api::ErrorCode code = api::error_from_wire(reply->value.error_code);
-    if (code != api::ErrorCode::none)
-      return std::unexpected(in_execution(refused_by_broker(code, reply->value.error_message)));
+    const auto removed = session.call("removeRaftVoter", admin::remove_voter(session.admin(), id, *directory));
+    if (!removed) return std::unexpected(in_execution(removed.error()));
   }
   say("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing " : "Removed ", id,
       directory->to_text());

@@ -1,4 +1,4 @@
-// The topics and brokers of a cluster, as one Metadata answer tells them.
+// The topics and brokers of a cluster, from one Metadata response.
 #pragma once
 
 #include <compare>
@@ -9,20 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/topics.h"
 #include "foundation/base/ids.h"
 #include "tools/frame/session.h"
 
 namespace highwater::tools {
 
-// A partition as people call it.
-struct PartitionName {
-  std::string topic;
-  std::int32_t index = 0;
-
-  auto operator<=>(const PartitionName&) const = default;
-  std::string text() const { return topic + "-" + std::to_string(index); }
-};
-using PartitionNames = std::set<PartitionName>;
+using PartitionName = admin::Partition;
+using PartitionNames = admin::Partitions;
 
 struct Catalog {
   struct Topic {
@@ -30,13 +24,8 @@ struct Catalog {
     std::map<std::int32_t, NodeId> leaders;  // by partition; no_node where nobody leads
     api::ErrorCode error = api::ErrorCode::none;
   };
-  struct Broker {
-    std::string host;
-    std::int32_t port = 0;
-    std::optional<std::string> rack;
-  };
   std::map<std::string, Topic> topics;
-  std::map<NodeId, Broker> brokers;
+  std::map<NodeId, admin::Node> brokers;
 
   // no_node for what nobody leads, or what does not exist.
   NodeId leader(const PartitionName& partition) const;
@@ -44,8 +33,9 @@ struct Catalog {
 
 // All topics, or just the named ones: one that does not exist has its error.
 Outcome<Catalog> ask_catalog(Session& session);
-Outcome<Catalog> ask_catalog(Session& session, const std::set<std::string>& topics, Call call = "describeTopics");
+Outcome<Catalog> ask_catalog(Session& session, const std::set<std::string>& topics,
+                             std::string_view call = "describeTopics");
 // The brokers alone.
-Outcome<Catalog> ask_brokers(Session& session, Call call = "listNodes");
+Outcome<Catalog> ask_brokers(Session& session, std::string_view call = "listNodes");
 
 }  // namespace highwater::tools

@@ -1,14 +1,11 @@
 // The regular expression that --topic takes. Kafka: org.apache.kafka.tools.filter.TopicFilter.IncludeList.
 #pragma once
 
-#include <memory>
 #include <string_view>
+#include <utility>
 
+#include "foundation/regex/regex.h"
 #include "tools/frame/refusal.h"
-
-namespace re2 {
-class RE2;
-}
 
 namespace highwater::tools {
 
@@ -16,16 +13,15 @@ class TopicFilter {
  public:
   // Commas separate alternatives; blanks and quotes around the expression are dropped.
   static Outcome<TopicFilter> make(std::string_view expression);
-  TopicFilter(TopicFilter&&) noexcept;
-  TopicFilter& operator=(TopicFilter&&) noexcept;
-  ~TopicFilter();
 
-  bool takes(std::string_view topic) const;
+  // Fails if matching exceeds the limits of Regex.
+  Outcome<bool> takes(std::string_view topic) const;
+  const Regex& regex() const { return regex_; }
 
  private:
-  explicit TopicFilter(std::unique_ptr<re2::RE2> regular);
+  explicit TopicFilter(Regex regex) : regex_(std::move(regex)) {}
 
-  std::unique_ptr<re2::RE2> regular_;
+  Regex regex_;
 };
 
 }  // namespace highwater::tools

@@ -1,4 +1,4 @@
-// Questions about moves of replicas, and orders for them.
+// The admin calls of kafka-reassign-partitions, in terms of its plans.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/replicas.h"
 #include "tools/frame/session.h"
 #include "tools/reassign_partitions/replica_plan.h"
 
@@ -23,22 +24,19 @@ struct Layout {
 };
 Outcome<Layout> ask_layout(Session& session, const std::set<std::string>& topics);
 
-struct Move {
-  Replicas replicas;  // with those that are added
-  Replicas adding;
-  Replicas removing;
-};
+using Move = admin::Reassignment;
 // `of` empty: all there are.
 Outcome<std::map<PartitionName, Move>> ask_moves(Session& session, const PartitionNames& of);
 // Where partitions shall be; nothing cancels their moves. What was refused.
-using Orders = std::map<PartitionName, std::optional<Replicas>>;
-enum class ReplicaCount : std::uint8_t { must_stay, may_change };
-Outcome<std::map<PartitionName, Refusal>> order_moves(Session& session, const Orders& orders, ReplicaCount count);
+using Orders = admin::ReplicaTargets;
+using admin::ReplicaCount;
+std::map<PartitionName, Refusal> order_moves(Session& session, const Orders& orders, ReplicaCount count);
 
 struct ReplicaPlace {
   std::optional<std::string> now;
   std::optional<std::string> later;  // where it is being moved
 };
+// A replica on a broker that is down has no place.
 Outcome<std::map<ReplicaName, ReplicaPlace>> ask_places(Session& session, const std::set<ReplicaName>& replicas);
 // The replicas that begin to move; not those which their broker does not have yet.
 Outcome<std::set<ReplicaName>> order_directories(Session& session, const Directories& directories);

@@ -95,7 +95,7 @@ Outcome<PlanFile> read_plan(const Options& options) {
   if (!path) return std::unexpected(path.error());
   const Outcome<std::string> text = read_whole_file(**path);
   if (!text) return std::unexpected(text.error());
-  return parse_plan(*text);
+  return parse_plan(*text, **path);
 }
 
 template <class Partitions>
@@ -178,7 +178,7 @@ Outcome<void> generate(Session& session, const Options& options) {
   if (!path) return std::unexpected(path.error());
   const Outcome<std::string> text = read_whole_file(**path);
   if (!text) return std::unexpected(text.error());
-  const Outcome<std::vector<std::string>> topics = parse_topics(*text);
+  const Outcome<std::vector<std::string>> topics = parse_topics(*text, **path);
   if (!topics) return std::unexpected(topics.error());
   const Outcome<Layout> layout = ask_whole_layout(session, {topics->begin(), topics->end()});
   if (!layout) return std::unexpected(layout.error());
@@ -257,6 +257,7 @@ Outcome<ReplicaPlan> current_plan(const Layout& layout, const ReplicaPlan& wante
 
 Outcome<void> execute(Session& session, const Options& options, const PlanFile& file) {
   if (const auto checked = check_plan(file); !checked) return checked;
+  if (const auto timeout = options.long_integer("timeout"); !timeout) return std::unexpected(timeout.error());
   const auto moves = ask_moves(session, {});
   if (!moves) return std::unexpected(moves.error());
   if (!options.has("additional") && !moves->empty())
@@ -286,8 +287,7 @@ Outcome<void> execute(Session& session, const Options& options, const PlanFile& 
   const auto refusals = order_moves(
       session, {wanted.begin(), wanted.end()},
       options.has("disallow-replication-factor-change") ? ReplicaCount::must_stay : ReplicaCount::may_change);
-  if (!refusals) return std::unexpected(refusals.error());
-  if (!refusals->empty()) return terse("Error reassigning partition(s):\n" + told(*refusals));
+  if (!refusals.empty()) return terse("Error reassigning partition(s):\n" + told(refusals));
   say("Successfully started partition reassignment{} for {}\n", plural(wanted.size()), names_of(wanted));
   return file.directories.empty() ? Outcome<void>() : move_directories(session, file.directories, options);
 }
@@ -365,10 +365,9 @@ Outcome<void> cancel(Session& session, const Options& options, const PlanFile& f
     say("None of the specified partition reassignments are active.\n");
   } else {
     const auto refusals = order_moves(session, orders, ReplicaCount::may_change);
-    if (!refusals) return std::unexpected(refusals.error());
-    if (!refusals->empty())
+    if (!refusals.empty())
       return terse(
-          fmt::format("Error cancelling partition reassignment{} for:\n{}", plural(refusals->size()), told(*refusals)));
+          fmt::format("Error cancelling partition reassignment{} for:\n{}", plural(refusals.size()), told(refusals)));
     say("Successfully cancelled partition reassignment{} for: {}\n", plural(orders.size()), names_of(orders));
   }
   const auto places = ask_places_of(session, file.directories);

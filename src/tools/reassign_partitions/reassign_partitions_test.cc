@@ -9,7 +9,8 @@ namespace {
 
 TEST_CASE("a plan is read from its file and printed as one") {
   const auto file =
-      parse_plan(R"({"partitions": [{"topic": "a", "partition": 1, "replicas": [1, 2], "log_dirs": ["any", "/d"]}]})");
+      parse_plan(R"({"partitions": [{"topic": "a", "partition": 1, "replicas": [1, 2], "log_dirs": ["any", "/d"]}]})",
+                 "plan.json");
   REQUIRE(file.has_value());
   CHECK(file->plan() == ReplicaPlan{{{"a", 1}, {1, 2}}});
   CHECK(file->directories == Directories{{{2, {"a", 1}}, "/d"}});
@@ -22,7 +23,7 @@ TEST_CASE("a file that is no plan is refused") {
                            R"({"partitions": [{"topic": "a", "partition": 0}]})",
                            R"({"partitions": [{"topic": "a", "partition": 0, "replicas": [1], "log_dirs": []}]})"}) {
     CAPTURE(text);
-    CHECK_FALSE(parse_plan(text).has_value());
+    CHECK_FALSE(parse_plan(text, "plan.json").has_value());
   }
 }
 
@@ -30,7 +31,7 @@ TEST_CASE("a plan without partitions, without replicas or with one replica twice
   for (const char* text : {"{}", R"({"partitions": [{"topic": "a", "partition": 0, "replicas": []}]})",
                            R"({"partitions": [{"topic": "a", "partition": 0, "replicas": [1, 1]}]})"}) {
     CAPTURE(text);
-    const auto file = parse_plan(text);
+    const auto file = parse_plan(text, "plan.json");
     REQUIRE(file.has_value());
     CHECK_FALSE(check_plan(*file).has_value());
   }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "tools/frame/json_file.h"
 #include "tools/frame/words.h"
 
 namespace highwater::tools {
@@ -16,25 +17,14 @@ using Json = nlohmann::ordered_json;
 
 constexpr std::string_view any_directory = "any";
 constexpr std::string_view failed_type = "org.apache.kafka.tools.AdminCommandFailedException";
-constexpr std::string_view operation_type = "org.apache.kafka.tools.AdminOperationException";
-constexpr std::string_view mapping_type = "com.fasterxml.jackson.databind.JsonMappingException";
 
 std::unexpected<Refusal> refused(std::string text) { return thrown(std::string(failed_type), std::move(text)); }
 
-Outcome<Json> parse_object(std::string_view text) {
-  Json json = Json::parse(text, nullptr, false);
-  if (json.is_discarded() || !json.is_object())
-    return thrown(std::string(operation_type), "The input string is not a valid JSON");
-  if (const Json version = json.value("version", Json(1)); version != 1)
-    return thrown(std::string(operation_type), fmt::format("Not supported version field value {}", version.dump()));
-  return json;
-}
-
-// An array, or what stands for one that is missing.
-Outcome<Json> array_of(const Json& json, const char* name) {
-  Json list = json.value(name, Json::array());
-  if (!list.is_array()) return thrown(std::string(mapping_type), fmt::format("{} is not a list", name));
-  return list;
+// As in Apache's tool, a missing list is an empty one.
+std::span<const JsonValue> entries_of(JsonFile& json, std::string_view name) {
+  json.check_version();
+  const JsonValue* list = json.root().find(name);
+  return list == nullptr ? std::span<const JsonValue>() : json.list(*list);
 }
 
 template <class T>
@@ -45,23 +35,16 @@ std::vector<T> twice(const std::vector<T>& values) {
   return {again.begin(), again.end()};
 }
 
-Outcome<void> read_partition(const Json& one, PlanFile& file) {
-  const auto topic = one.find("topic"), index = one.find("partition"), replicas = one.find("replicas");
-  const auto is_list_of = [](const Json& list, bool (Json::*is)() const noexcept) {
-    return list.is_array() && std::all_of(list.begin(), list.end(), [is](const Json& value) { return (value.*is)(); });
-  };
-  if (!one.is_object() || topic == one.end() || !topic->is_string() || index == one.end() ||
-      !index->is_number_integer() || replicas == one.end() || !is_list_of(*replicas, &Json::is_number_integer))
-    return thrown(std::string(mapping_type),
-                  fmt::format("Each partition needs a topic, a partition and replicas: {}", one.dump()));
-  const PartitionName partition{topic->get<std::string>(), index->get<std::int32_t>()};
-  const auto brokers = replicas->get<Replicas>();
+Outcome<void> read_partition(JsonFile& json, const JsonValue& one, PlanFile& file) {
+  const PartitionName partition{json.text(json.field(one, "topic")), json.int32(json.field(one, "partition"))};
+  Replicas brokers;
+  for (const JsonValue& broker : json.list(json.field(one, "replicas"))) brokers.push_back(json.int32(broker));
   file.partitions.emplace_back(partition, brokers);
-  const auto given = one.find("log_dirs");
-  if (given == one.end()) return {};
-  if (!is_list_of(*given, &Json::is_string))
-    return thrown(std::string(mapping_type), "log_dirs is not a list of directories");
-  const auto directories = given->get<std::vector<std::string>>();
+  const JsonValue* given = one.find("log_dirs");
+  if (given == nullptr) return json.status();
+  std::vector<std::string> directories;
+  for (const JsonValue& directory : json.list(*given)) directories.push_back(json.text(directory));
+  if (!json.status()) return json.status();
   if (directories.size() != brokers.size())
     return refused(
         fmt::format("Size of replicas list [{}] is different from size of log dirs list [{}] for partition {}",
@@ -73,14 +56,13 @@ Outcome<void> read_partition(const Json& one, PlanFile& file) {
 
 }  // namespace
 
-Outcome<PlanFile> parse_plan(std::string_view text) {
-  const Outcome<Json> json = parse_object(text);
+Outcome<PlanFile> parse_plan(std::string_view text, std::string_view path) {
+  Outcome<JsonFile> json = JsonFile::parse(text, path);
   if (!json) return std::unexpected(json.error());
-  const Outcome<Json> list = array_of(*json, "partitions");
-  if (!list) return std::unexpected(list.error());
   PlanFile file;
-  for (const Json& one : *list)
-    if (const Outcome<void> read = read_partition(one, file); !read) return std::unexpected(read.error());
+  for (const JsonValue& one : entries_of(*json, "partitions"))
+    if (const Outcome<void> read = read_partition(*json, one, file); !read) return std::unexpected(read.error());
+  if (!json->status()) return std::unexpected(json->status().error());
   return file;
 }
 
@@ -117,17 +99,12 @@ std::string plan_json(const ReplicaPlan& plan, const Directories& directories) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-Outcome<std::vector<std::string>> parse_topics(std::string_view text) {
-  const Outcome<Json> json = parse_object(text);
+Outcome<std::vector<std::string>> parse_topics(std::string_view text, std::string_view path) {
+  Outcome<JsonFile> json = JsonFile::parse(text, path);
   if (!json) return std::unexpected(json.error());
-  const Outcome<Json> list = array_of(*json, "topics");
-  if (!list) return std::unexpected(list.error());
   std::vector<std::string> topics;
-  for (const Json& one : *list) {
-    if (!one.is_object() || !one.contains("topic") || !one["topic"].is_string())
-      return thrown(std::string(mapping_type), fmt::format("Each entry needs a topic: {}", one.dump()));
-    topics.push_back(one["topic"].get<std::string>());
-  }
+  for (const JsonValue& one : entries_of(*json, "topics")) topics.push_back(json->text(json->field(one, "topic")));
+  if (!json->status()) return std::unexpected(json->status().error());
   if (const auto again = twice(topics); !again.empty())
     return refused(fmt::format("List of topics to reassign contains duplicate entries: [{}]", fmt::join(again, ", ")));
   return topics;

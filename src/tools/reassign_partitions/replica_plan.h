@@ -32,13 +32,13 @@ struct PlanFile {
 
   ReplicaPlan plan() const { return {partitions.begin(), partitions.end()}; }
 };
-Outcome<PlanFile> parse_plan(std::string_view json);
+Outcome<PlanFile> parse_plan(std::string_view text, std::string_view path);
 // Refuses what cannot be carried out: nothing at all, and what stands there twice.
 Outcome<void> check_plan(const PlanFile& file);
 std::string plan_json(const ReplicaPlan& plan, const Directories& directories);
 
 // The file of --topics-to-move-json-file.
-Outcome<std::vector<std::string>> parse_topics(std::string_view json);
+Outcome<std::vector<std::string>> parse_topics(std::string_view text, std::string_view path);
 
 using Racks = std::map<NodeId, std::optional<std::string>>;  // of brokers
 // As new topics are laid out: brokers lead in turn, and followers are in other racks where there are enough.

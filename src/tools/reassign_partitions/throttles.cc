@@ -18,15 +18,25 @@ constexpr std::string_view leader_rate = "leader.replication.throttled.rate",
 
 using Changes = std::vector<ConfigChange>;
 
-Outcome<void> change(Session& session, ResourceKind kind, const std::string& name, const Changes& changes) {
+Outcome<void> change(Session& session, ConfigKind kind, const std::string& name, const Changes& changes) {
   const Outcome<void> done = change_resource(session, {kind, name}, changes);
   if (!done) return std::unexpected(in_execution(done.error()));
   return {};
 }
 
 Outcome<void> change_brokers(Session& session, const std::set<NodeId>& brokers, const Changes& changes) {
-  for (const NodeId broker : brokers)
-    if (const auto done = change(session, ResourceKind::broker, std::to_string(broker), changes); !done) return done;
+  const Outcome<Racks> live = ask_racks(session);
+  if (!live) return std::unexpected(live.error());
+  for (const NodeId broker : brokers) {
+    // Only a broker itself accepts changes to its configuration.
+    if (!live->contains(broker)) {
+      const std::string_view why =
+          session.to_controllers() ? "cannot be reached through a controller" : "is not running";
+      write_log(Weight::warning, fmt::format("Broker {} {}, so its throttle is unchanged", broker, why), "highwater");
+      continue;
+    }
+    if (const auto done = change(session, ConfigKind::broker, std::to_string(broker), changes); !done) return done;
+  }
   return {};
 }
 
@@ -72,7 +82,7 @@ Outcome<void> limit_moves(Session& session, const std::map<PartitionName, Move>&
   for (const auto& [topic, replicas] : topics) {
     const Changes changes = {{std::string(leader_replicas), fmt::format("{}", fmt::join(replicas.first, ","))},
                              {std::string(follower_replicas), fmt::format("{}", fmt::join(replicas.second, ","))}};
-    if (const auto done = change(session, ResourceKind::topic, topic, changes); !done) return done;
+    if (const auto done = change(session, ConfigKind::topic, topic, changes); !done) return done;
   }
   const std::string rate = std::to_string(bytes_per_second);
   const auto done =
@@ -107,7 +117,7 @@ Outcome<void> clear_limits(Session& session, const PlanFile& file) {
   if (const auto done = change_brokers(session, brokers, of_brokers); !done) return done;
   say("Clearing topic-level throttles on topic{} {}\n", topics.size() == 1 ? "" : "s", fmt::join(topics, ","));
   for (const std::string& topic : topics)
-    if (const auto done = change(session, ResourceKind::topic, topic, of_topics); !done) return done;
+    if (const auto done = change(session, ConfigKind::topic, topic, of_topics); !done) return done;
   return {};
 }
 

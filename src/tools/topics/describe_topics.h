@@ -13,28 +13,14 @@
 
 namespace highwater::tools {
 
-// Where one topic lies.
-struct TopicPlan {
-  struct Partition {
-    std::int32_t index = 0;
-    NodeId leader = no_node;
-    std::vector<NodeId> replicas;
-    std::vector<NodeId> isr;
-    // Unknown to brokers before Kafka 3.7 (KIP-966).
-    std::optional<std::vector<NodeId>> eligible;
-    std::optional<std::vector<NodeId>> last_known_eligible;
-  };
-  std::string name;
-  Uuid id;
-  std::vector<Partition> partitions;  // by index
-};
+using admin::PartitionDescription;
+using admin::TopicDescription;
 
-// In the order of the names, `limit` partitions an answer.
-Outcome<std::vector<TopicPlan>> ask_plans(Session& session, const std::vector<std::string>& topics,
-                                          std::optional<std::int32_t> limit);
-Outcome<std::vector<TopicPlan>> ask_plans_by_metadata(Session& session, const std::vector<std::string>& topics);
+// Sorted by name; fails if any topic does. `limit` is the number of partitions per response.
+Outcome<std::vector<TopicDescription>> describe_topics(Session& session, const std::vector<std::string>& topics,
+                                                       std::optional<std::int32_t> limit);
 
 Outcome<void> print_topics(Session& session, const Options& options, const Catalog& catalog,
-                           const std::vector<TopicPlan>& plans);
+                           const std::vector<TopicDescription>& plans);
 
 }  // namespace highwater::tools

@@ -6,12 +6,6 @@
 
 #include "machines/configs/topic_settings.h"
 #include "protocol/api/internal_topics.h"
-#include "protocol/messages/create_partitions_request.h"
-#include "protocol/messages/create_partitions_response.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
-#include "protocol/messages/delete_topics_request.h"
-#include "protocol/messages/delete_topics_response.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/session.h"
@@ -24,7 +18,6 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::string_view logger = "org.apache.kafka.tools.TopicCommand";
-constexpr std::int32_t change_timeout_ms = 30'000;
 
 Outcome<configs::ConfigMap> parse_configs(const std::vector<std::string>& words) {
   configs::ConfigMap configs;
@@ -84,22 +77,14 @@ Outcome<void> create(Session& session, const Options& options, const std::string
   if (shape->partitions.value_or(1) < 1)
     return thrown("java.lang.IllegalArgumentException", "The partitions must be greater than 0");
 
-  messages::CreateTopicsRequest request;
-  messages::CreateTopicsRequest::CreatableTopic& topic = request.topics.emplace_back();
-  topic.name = name;
-  topic.num_partitions = shape->assignments.empty() ? shape->partitions.value_or(-1) : -1;
-  topic.replication_factor = static_cast<std::int16_t>(shape->replication_factor.value_or(-1));
-  for (std::size_t index = 0; index < shape->assignments.size(); ++index)
-    topic.assignments.push_back({static_cast<std::int32_t>(index), shape->assignments[index]});
-  for (const auto& [key, value] : shape->configs) topic.configs.push_back({key, wire::Text(value)});
-  request.timeout_ms = change_timeout_ms;
-  const auto reply = session.ask<messages::CreateTopicsResponse>(request, "createTopics");
-  if (!reply) return std::unexpected(reply.error());
-  for (const auto& result : reply->value.topics) {
-    const api::ErrorCode code = api::error_from_wire(result.error_code);
-    if (code == api::ErrorCode::topic_already_exists && options.has("if-not-exists")) return {};
-    if (code != api::ErrorCode::none) return std::unexpected(refused_by_broker(code, result.error_message));
-  }
+  const admin::NewTopic topic{.name = name,
+                              .partitions = shape->assignments.empty() ? shape->partitions.value_or(-1) : -1,
+                              .replication_factor = static_cast<std::int16_t>(shape->replication_factor.value_or(-1)),
+                              .configs = {shape->configs.begin(), shape->configs.end()},
+                              .assignments = shape->assignments};
+  const Outcome<Uuid> id = session.call("createTopics", admin::create_topic(session.admin(), topic));
+  if (!id && id.error().code == api::ErrorCode::topic_already_exists && options.has("if-not-exists")) return {};
+  if (!id) return std::unexpected(id.error());
   say("Created topic {}.\n", name);
   return {};
 }
@@ -108,41 +93,22 @@ Outcome<void> alter(Session& session, const Options& options, const std::vector<
   const Outcome<Shape> shape = read_shape(options);
   if (!shape) return std::unexpected(shape.error());
   if (topics.empty()) return {};
-  messages::CreatePartitionsRequest request;
-  request.timeout_ms = change_timeout_ms;
-  const Outcome<std::vector<TopicPlan>> plans = ask_plans(session, topics, {});
-  if (!plans) return std::unexpected(plans.error());
-  for (const TopicPlan& plan : *plans) {
-    messages::CreatePartitionsRequest::CreatePartitionsTopic& topic = request.topics.emplace_back();
-    topic.name = plan.name;
-    topic.count = shape->partitions.value_or(0);
-    if (shape->assignments.empty()) {
-      topic.assignments.reset();
-      continue;
-    }
-    for (std::size_t index = plan.partitions.size(); index < shape->assignments.size(); ++index)
-      topic.assignments->push_back({shape->assignments[index]});
+  const auto described = describe_topics(session, topics, {});
+  if (!described) return std::unexpected(described.error());
+  std::map<std::string, admin::NewPartitions> changes;
+  for (const TopicDescription& topic : *described) {
+    admin::NewPartitions& added = changes[topic.name];
+    added.total = shape->partitions.value_or(0);
+    if (!shape->assignments.empty()) added.assignments.emplace();
+    for (std::size_t index = topic.partitions.size(); index < shape->assignments.size(); ++index)
+      added.assignments->push_back(shape->assignments[index]);
   }
-  const auto reply = session.ask<messages::CreatePartitionsResponse>(request, "createPartitions");
-  if (!reply) return std::unexpected(reply.error());
-  for (const auto& result : reply->value.results)
-    if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-      return std::unexpected(refused_by_broker(code, result.error_message));
-  return {};
+  return session.check("createPartitions", session.wait(admin::create_partitions(session.admin(), changes)));
 }
 
 Outcome<void> remove(Session& session, const std::vector<std::string>& topics) {
-  if (topics.empty()) return {};
-  messages::DeleteTopicsRequest request;
-  request.timeout_ms = change_timeout_ms;
-  // Old brokers take names alone; the encoder leaves out what a version does not have.
-  for (const std::string& name : topics) request.topics.push_back({.name = wire::Text(name), .topic_id = {}});
-  const auto reply = session.ask<messages::DeleteTopicsResponse>(request, "deleteTopics");
-  if (!reply) return std::unexpected(reply.error());
-  for (const auto& result : reply->value.responses)
-    if (const api::ErrorCode code = api::error_from_wire(result.error_code); code != api::ErrorCode::none)
-      return std::unexpected(refused_by_broker(code, result.error_message));
-  return {};
+  return session.check("deleteTopics",
+                       session.wait(admin::delete_topics(session.admin(), {topics.begin(), topics.end()})));
 }
 
 // The names that match --topic, or all.
@@ -151,18 +117,24 @@ Outcome<std::vector<std::string>> choose(const Catalog& catalog, const std::opti
   const Outcome<TopicFilter> filter = TopicFilter::make(pattern.value_or(".*"));
   if (!filter) return std::unexpected(filter.error());
   std::vector<std::string> chosen;
-  for (const auto& [name, topic] : catalog.topics)
-    if (!(without_internal && api::is_internal_topic(name)) && filter->takes(name)) chosen.push_back(name);
+  for (const auto& [name, topic] : catalog.topics) {
+    const Outcome<bool> matches = filter->takes(name);
+    if (!matches) return std::unexpected(matches.error());
+    if (*matches && !(without_internal && api::is_internal_topic(name))) chosen.push_back(name);
+  }
   return chosen;
 }
 
 Outcome<void> describe_id(Session& session, const Options& options, const Catalog& catalog, const Uuid& id) {
-  std::vector<TopicPlan> plans;
+  std::vector<TopicDescription> plans;
   for (const auto& [name, topic] : catalog.topics) {
     if (topic.id != id || (options.has("exclude-internal") && api::is_internal_topic(name))) continue;
-    Outcome<std::vector<TopicPlan>> found = ask_plans_by_metadata(session, {name});
-    if (!found) return std::unexpected(found.error());
-    plans = std::move(*found);
+    // Like Apache's tool, which therefore shows no eligible replicas for an id.
+    const auto metadata =
+        session.call("describeTopics", admin::fetch_metadata(session.admin(), admin::TopicNames{name}));
+    if (!metadata) return std::unexpected(metadata.error());
+    if (auto status = session.check("describeTopics", metadata->topics); !status) return status;
+    plans.push_back(*metadata->topics.at(name));
   }
   if (plans.empty() && !options.has("if-exists"))
     return thrown("java.lang.IllegalArgumentException",
@@ -197,7 +169,7 @@ Outcome<void> work(Session& session, const Options& options) {
   if (options.has("delete")) return remove(session, *topics);
   const Outcome<std::optional<std::int32_t>> limit = options.integer("partition-size-limit-per-response");
   if (!limit) return std::unexpected(limit.error());
-  const Outcome<std::vector<TopicPlan>> plans = ask_plans(session, *topics, *limit);
+  const Outcome<std::vector<TopicDescription>> plans = describe_topics(session, *topics, *limit);
   if (!plans) return std::unexpected(plans.error());
   return print_topics(session, options, *catalog, *plans);
 }

@@ -55,7 +55,7 @@ io::Task<std::vector<std::string>> Inbox::matching_topics() {
   auto answer = co_await link::call<messages::MetadataResponse>(*channel, std::move(request), call_options);
   if (!answer) co_return names;
   for (const auto& topic : answer->value.topics)
-    if (topic.name && !topic.is_internal && options_.filter->takes(topic.name->view()))
+    if (topic.name && !topic.is_internal && options_.filter->takes(topic.name->view()).value_or(false))
       names.push_back(topic.name->str());
   co_return names;
 }

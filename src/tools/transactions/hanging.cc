@@ -5,8 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
+#include "tools/frame/console.h"
 #include "tools/frame/words.h"
 
 namespace highwater::tools {
@@ -22,19 +21,20 @@ std::unexpected<Refusal> failed_to(const std::string& what, Refusal refusal) {
 
 Outcome<PartitionNames> partitions_to_search(Session& session, const HangingSearch& search) {
   if (search.topic && search.partition) return PartitionNames{{*search.topic, *search.partition}};
-  messages::MetadataRequest request;
-  request.allow_auto_topic_creation = false;
-  request.topics.reset();
-  if (search.topic) request.topics.emplace().emplace_back().name = wire::Text(*search.topic);
-  const auto reply = session.ask<messages::MetadataResponse>(request, search.topic ? "describeTopics" : "listTopics");
-  if (!reply) return failed_to(search.topic ? "describe 1 topics" : "list topics", reply.error());
+  const std::string_view call = search.topic ? "describeTopics" : "listTopics";
+  const auto topics = search.topic ? std::optional(admin::TopicNames{*search.topic}) : std::nullopt;
+  const auto metadata = session.call(call, admin::fetch_metadata(session.admin(), topics));
+  if (!metadata) return failed_to(search.topic ? "describe 1 topics" : "list topics", metadata.error());
   PartitionNames partitions;
-  for (const auto& topic : reply->value.topics) {
-    const api::ErrorCode code = api::error_from_wire(topic.error_code);
-    if (code != api::ErrorCode::none) return failed_to("describe 1 topics", refused_by_broker(code));
-    for (const auto& one : topic.partitions)
-      if (!search.broker || holds(one.replica_nodes, *search.broker))
-        partitions.insert({topic.name ? topic.name->str() : "", one.partition_index});
+  for (const auto& [name, topic] : metadata->topics) {
+    if (!topic) return failed_to("describe 1 topics", session.refusal(topic.error(), call));
+    for (const admin::PartitionDescription& one : topic->partitions) {
+      if (!search.broker && one.leader == no_node) {
+        write_log(Weight::warning, fmt::format("Skipping {}-{}, which has no leader", name, one.index), "highwater");
+      } else if (!search.broker || holds(one.replicas, *search.broker)) {
+        partitions.insert({name, one.index});
+      }
+    }
   }
   return partitions;
 }

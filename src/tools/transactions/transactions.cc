@@ -125,14 +125,14 @@ Outcome<void> tell_producers(Session& session, const Arguments& arguments) {
 }
 
 // Newer brokers tell whose transaction begins at an offset.
-Outcome<Abortion> find_abortion(Session& session, const PartitionName& partition, Offset start) {
+Outcome<AbortSpec> find_spec(Session& session, const PartitionName& partition, Offset start) {
   const auto found = describe_producers(session, {partition}, {});
   if (!found)
     return failed_to(fmt::format("validate producer state for partition {}", partition.text()), found.error());
   for (const auto& [where, producers] : *found)
     for (const ActiveProducer& one : producers)
       if (one.transaction_start == start)
-        return Abortion{partition, one.id, static_cast<std::int16_t>(one.epoch), std::max(one.coordinator_epoch, 0)};
+        return AbortSpec{partition, one.id, static_cast<std::int16_t>(one.epoch), std::max(one.coordinator_epoch, 0)};
   return terse(fmt::format("Could not find any open transactions starting at offset {} on partition {}", start,
                            partition.text()));
 }
@@ -147,17 +147,17 @@ Outcome<void> abort(Session& session, const Arguments& arguments) {
         "--producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)");
   if (!start && !epoch) return terse("Missing required argument --producer-epoch");
   if (!start && !coordinator) return terse("Missing required argument --coordinator-epoch");
-  Outcome<Abortion> abortion = Abortion{.partition = partition};
+  Outcome<AbortSpec> spec = AbortSpec{.partition = partition};
   if (start) {
-    abortion = find_abortion(session, partition, *start);
+    spec = find_spec(session, partition, *start);
   } else {
-    abortion->producer = *producer;
-    abortion->epoch = static_cast<std::int16_t>(*epoch);
-    abortion->coordinator_epoch = std::max(*coordinator, 0);
+    spec->producer = *producer;
+    spec->epoch = static_cast<std::int16_t>(*epoch);
+    spec->coordinator_epoch = std::max(*coordinator, 0);
   }
-  if (!abortion) return std::unexpected(abortion.error());
-  const Outcome<void> done = abort_transaction(session, *abortion);
-  if (!done) return failed_to(fmt::format("abort transaction {}", abortion->text()), done.error());
+  if (!spec) return std::unexpected(spec.error());
+  const Outcome<void> done = abort_transaction(session, *spec);
+  if (!done) return failed_to(fmt::format("abort transaction {}", spec_text(*spec)), done.error());
   return {};
 }
 

@@ -1,0 +1,178 @@
+"""The admin tools with files as people save them, Java's patterns and formatters, and a broker that is down."""
+
+import json
+import os
+import re
+import struct
+import subprocess
+import unittest
+
+from harness import BINARY, NodeTest
+
+import group_client
+from clusters import Cluster, placements_of
+from kafka_wire import Connection, produce_when_led
+from waiting import PATIENCE, until
+
+LONG = "net.example.shipping.parcels.scanned.v2"
+# A tool that waited for its own timeout would outlast the test's patience, so no test measures time.
+HOUR_MS = "3600000"
+
+
+class ToolTest(NodeTest):
+    def file(self, name, content):
+        path = os.path.join(self.folder, name)
+        with open(path, "wb") as file:
+            file.write(content.encode() if isinstance(content, str) else content)
+        return path
+
+    def tool(self, *words, status=0, data=""):
+        config = self.file("client.properties", f"default.api.timeout.ms={HOUR_MS}\n")
+        done = subprocess.run([BINARY, *words, "--bootstrap-server", f"127.0.0.1:{self.port}", "--command-config", config],
+                              input=data, capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done
+
+    def groups(self, *words):
+        return self.tool("consumer-groups", "--timeout", HOUR_MS, *words).stdout
+
+    def committed(self, group):
+        rows = json.loads(self.tool("group", "show", group, "--output", "json").stdout)["partitions"]
+        return [row["committed"] for row in rows]
+
+    def write(self, topic, values):
+        with Connection(self.port) as connection:
+            connection.create_topic(topic, 1)
+            produce_when_led(connection, topic, 0, values)
+
+
+class OneNode(ToolTest):
+    def setUp(self):
+        super().setUp()
+        self.port = self.dev("--override", "offsets.topic.num.partitions=1", "--override", "transaction.state.log.num.partitions=1").port
+        for topic in (LONG, "parcels"):
+            self.write(topic, [b"x"] * 9)
+
+    def reset(self, content, *words):
+        return self.groups("--reset-offsets", "--group", "g", "--from-file", self.file("offsets.csv", content), *words)
+
+    def test_saved_csv_files_read_like_the_clean_one(self):
+        clean = f"{LONG},0,3\nparcels,0,4\n"
+        for content in (clean, clean.replace(LONG, f'"{LONG}"') + "\n", re.sub(r"[^,\n]+", r'"\g<0>"', clean), "\ufeff" + clean,
+                        clean.replace("\n", "\r\n\r\n"), "sep=;\n" + clean.replace(",", ";") + ";;\n", clean.replace(",", " , "),
+                        clean.replace(",", "\t").encode("utf-16"), "Topic,Partition,Offset\n" + clean,
+                        f"offset;group;topic;partition\n3;g;{LONG};0\n4;g;parcels;0"):
+            with self.subTest(content):
+                self.assertEqual(self.reset(content, "--dry-run", "--export"), clean + "\n")
+
+    def test_an_export_of_several_groups_is_read_back(self):
+        odd = 'night "shift", ü; b'
+        exported = self.groups("--reset-offsets", "--group", "g", "--group", odd, "--topic", "parcels", "--to-offset", "6", "--dry-run", "--export")
+        self.reset(exported, "--group", odd, "--execute")
+        self.assertEqual((self.committed("g"), self.committed(odd)), ([6], [6]))
+
+    def test_a_wrong_csv_row_is_named_and_no_group_changes(self):
+        self.reset("parcels,0,1", "--execute")
+        for row, cause in (("h,parcles,0,2", "topic 'parcles' does not exist"), ("h,parcels,5,2", "topic 'parcels' has no partition 5"),
+                           ("h,parcels,0,1,500", "expected 4 fields"), ("h,parcels,0,1.5E+3", "'1.5E+3' is not an offset"),
+                           ("g,parcels,0,8", "parcels-0 has another offset on line 1"), ('"h,parcels,0,2', "a quote is never closed")):
+            self.assertIn(f"offsets.csv, line 3: {cause}", self.reset(f"g,parcels,0,7\n\n{row}\n", "--group", "h", "--execute"))
+            self.assertEqual(self.committed("g"), [1])
+
+    def test_a_date_needs_no_leading_zeros(self):
+        for year, offset in ((2001, 0), (2999, 9)):
+            self.groups("--reset-offsets", "--group", "g", "--topic", "parcels", "--to-datetime", f"{year}-2-3T4:05:06.0", "--execute")
+            self.assertEqual(self.committed("g"), [offset])
+
+    def test_patterns_look_ahead_and_behind(self):
+        for pattern in ("^(?!net|__).*", r"[^_].*(?<!\.v2)"):
+            self.assertEqual(self.tool("topics", "--list", "--topic", pattern).stdout, "parcels\n")
+            self.assertEqual(self.tool("get-offsets", "--topic", pattern).stdout, "parcels:0:9\n")
+        self.write("zones", [b"north"])
+        self.assertEqual(self.tool("console-consumer", "--include", "(?!.*parcels).*", "--from-beginning", "--max-messages", "1").stdout, "north\n")
+        self.assertIn("match limit", self.tool("topics", "--delete", "--topic", r"parcels|(.+)+\s", status=1).stdout)
+        self.assertIn("parcels", self.tool("topics", "--list").stdout.split())
+
+    def test_every_tool_names_the_place_of_a_json_error(self):
+        good = '{"topics": [{"topic": "parcels"}],\n"partitions": [{"topic": "parcels", "partition": 0, "offset": 2, "replicas": [1]}]\n}'
+        for words in (["reassign-partitions", "--execute", "--reassignment-json-file"], ["reassign-partitions", "--verify", "--reassignment-json-file"],
+                      ["reassign-partitions", "--generate", "--broker-list", "1", "--topics-to-move-json-file"],
+                      ["delete-records", "--offset-json-file"], ["leader-election", "--election-type", "preferred", "--path-to-json-file"]):
+            done = self.tool(*words, self.file("plan.json", good.replace("]\n}", "],\n}")), status=1)
+            self.assertIn("plan.json, line 3, column 1: not valid JSON: unexpected '}'", done.stdout + done.stderr)
+            done = self.tool(*words, self.file("plan.json", f"\ufeff{good}\nKeep this for the rollback\n".replace("\n", "\r\n")))
+            self.assertIn("parcels", done.stdout)
+            self.assertIn("line 4, column 1: ignoring the text", done.stderr)
+
+    def test_delete_records_names_an_unknown_topic_and_applies_no_part_of_a_bad_file(self):
+        def delete(*entries, status):
+            plan = {"partitions": [{"topic": topic, "partition": index, "offset": 5} for topic, index in entries]}
+            return self.tool("delete-records", "--offset-json-file", self.file("delete.json", json.dumps(plan)), status=status)
+
+        self.assertRegex(delete(("parcles", 0), status=0).stdout, "parcles-0\terror: .*UnknownTopicOrPartition")
+        self.assertIn("out of range", delete((LONG, 0), ("parcels", 2**32), status=1).stderr)
+        self.assertEqual(self.tool("get-offsets", "--time", "earliest").stdout.split(), [f"{LONG}:0:0", "parcels:0:0"])
+
+    def formatted(self, topic, formatter):
+        count = self.tool("get-offsets", "--topic", topic).stdout.strip().split(":")[-1]
+        done = self.tool("console-consumer", "--topic", topic, "--from-beginning", "--max-messages", count, "--formatter-property",
+                         "line.separator=|", "--formatter", f"org.apache.kafka.tools.consumer.{formatter}MessageFormatter")
+        return [json.loads(text) for text in done.stdout.split("|")[:-1]]
+
+    def test_formatters_print_internal_topics_as_json(self):
+        self.reset("parcels,0,4", "--execute")
+        self.groups("--delete", "--group", "g")
+        member = group_client.ClassicMember(self.port, "sorters", "sorter", ["parcels"])
+        self.addCleanup(member.speaker.close)
+        group_client.gather([member], [{"parcels": [0]}])
+        commit, tombstone = self.formatted("__consumer_offsets", "Offsets")
+        self.assertEqual(commit["key"], {"type": 1, "data": {"group": "g", "topic": "parcels", "partition": 0}})
+        self.assertEqual((commit["value"]["data"]["offset"], tombstone["value"]), (4, None))
+        self.assertEqual(self.formatted("__consumer_offsets", "GroupMetadata")[-1]["value"]["data"]["members"][0]["clientId"], "sorter")
+        self.tool("console-producer", "--topic", "parcels", "--command-property", "transactional.id=loader", data="y\n")
+        self.assertEqual(self.formatted("__transaction_state", "TransactionLog")[0]["key"], {"type": 0, "data": {"transactionalId": "loader"}})
+
+    def test_windowed_deserializers_print_key_and_window(self):
+        for kind, serde, value, text in (("Time", "String", b"eu" + struct.pack(">q", 1000), "[eu@1000/1500]"),
+                                         ("Session", "Integer", struct.pack(">iqq", 7, 90, 20), "[7@20/90]")):
+            self.write(kind, [value])
+            done = self.tool("console-consumer", "--topic", kind, "--from-beginning", "--max-messages", "1",
+                             "--value-deserializer", f"org.apache.kafka.streams.kstream.{kind}WindowedDeserializer",
+                             "--formatter-property", "value.deserializer.window.size.ms=500", "--formatter-property",
+                             f"value.deserializer.windowed.inner.deserializer.class=org.apache.kafka.common.serialization.Serdes${serde}Serde")
+            self.assertEqual(done.stdout, text + "\n")
+
+
+class BrokerDown(ToolTest):
+    def test_tools_return_what_the_live_brokers_have(self):
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}))
+        self.port = cluster.nodes[1].port
+        cluster.create_topic("__consumer_offsets", [[1]] * 50)
+        cluster.create_topic("split", [[1], [2], [1, 2]])
+        self.write("split", [b"x"] * 4)
+        self.groups("--reset-offsets", "--group", "g", "--topic", "split:0,1", "--to-earliest", "--execute")
+        cluster.nodes[2].kill()
+        until(PATIENCE, "a partition without leader", lambda: placements_of(cluster, "split")[1].leader == -1)
+
+        rows = [line.split()[2:6] for line in self.groups("--describe", "--group", "g").splitlines() if line.startswith("g ")]
+        self.assertEqual(rows, [["0", "0", "4", "4"], ["1", "0", "-", "-"]])
+        shown = self.tool("group", "show", "g", "--output", "json")
+        self.assertEqual([row["lag"] for row in json.loads(shown.stdout)["partitions"]], [4, None])
+        offsets = self.tool("get-offsets", "--topic", "split")
+        self.assertEqual(offsets.stdout.split(), ["split:0:4", "split:2:0"])
+        for done in (shown, offsets, self.tool("topic", "list"), self.tool("topic", "show", "split")):
+            self.assertRegex(done.stderr, "split-1 .*no leader")
+
+        plan = self.file("delete.json", json.dumps({"partitions": [{"topic": "split", "partition": index, "offset": -1} for index in (0, 1)]}))
+        self.assertRegex(self.tool("delete-records", "--offset-json-file", plan).stdout, "split-0\tlow_watermark: 4\n.*split-1\terror: .*no leader")
+
+        plan = self.file("plan.json", json.dumps({"partitions": [{"topic": "split", "partition": 2, "replicas": [1]}]}))
+        moved = self.tool("reassign-partitions", "--execute", "--throttle", "654321", "--reassignment-json-file", plan)
+        self.assertIn("Successfully started", moved.stdout)
+        self.assertIn("Broker 2 is not running", moved.stderr)
+        until(PATIENCE, "the throttle of broker 1", lambda: "throttled.rate" in self.tool("configs", "--describe", "--broker", "1").stdout)
+        until(PATIENCE, "the move", lambda: "is completed" in self.tool("reassign-partitions", "--verify", "--reassignment-json-file", plan).stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
