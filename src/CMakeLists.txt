@@ -42,8 +42,17 @@ highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sas
 highwater_room(engine/routing DEPS foundation/base io)
 highwater_room(engine/storage DEPS foundation/base foundation/compress protocol/records machines/configs machines/log io
   TEST_DEPS io/sim io/linux)
-highwater_room(engine/quorum DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records
-  machines/configs machines/log machines/metadata machines/raft machines/controller io link engine/routing engine/storage
+highwater_room(engine/metadata_log DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records
+  machines/configs machines/log machines/metadata machines/raft io engine/routing engine/storage
+  TEST_DEPS machines/controller io/linux)
+highwater_room(engine/raft DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata machines/raft
+  machines/controller io link engine/metadata_log)
+highwater_room(engine/controller DEPS foundation/base protocol/api protocol/messages machines/controller io link engine/routing
+  engine/metadata_log engine/raft
+  TEST_DEPS io/sim)
+highwater_room(engine/membership DEPS foundation/base foundation/wire protocol/api protocol/messages io link engine/routing
+  engine/metadata_log engine/raft engine/controller)
+highwater_room(engine/quorum DEPS engine/metadata_log engine/raft engine/controller engine/membership
   TEST_DEPS io/sim io/linux)
 highwater_room(engine/log_dirs DEPS foundation/base io engine/routing engine/storage TEST_DEPS engine/test_node)
 highwater_room(engine/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
@@ -57,18 +66,18 @@ highwater_room(engine/replica_manager DEPS foundation/base protocol/records mach
 add_library(engine_test_node STATIC engine/test_node/test_node.cc)
 target_link_libraries(engine_test_node PUBLIC engine_replica_manager io_sim doctest_main)
 highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replica_manager
-  engine/quorum)
+  engine/membership)
 highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/quota
   io link engine/routing engine/storage engine/replica_manager
   TEST_DEPS io/sim io/linux engine/test_node)
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
-  machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/quorum engine/replica_manager
+  machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
   TEST_DEPS io/sim engine/test_node)
 highwater_room(server/network DEPS foundation/base foundation/wire protocol/api protocol/messages machines/metadata
-  machines/quota io engine/routing engine/quorum
+  machines/quota io engine/routing engine/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
-  machines/metadata machines/controller machines/txn io engine/replica_manager engine/quorum engine/coordination server/network
+  machines/metadata machines/controller machines/txn io engine/replica_manager engine/membership engine/coordination server/network
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
@@ -109,10 +118,10 @@ list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/cli)
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
-highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/quorum
+highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
   node/config)
-highwater_room(node/init DEPS foundation/base protocol/records machines/configs machines/group io/linux engine/quorum node/config)
-highwater_room(node/process DEPS foundation/base io/linux engine/quorum node/config node/format node LIBRARIES Threads::Threads)
+highwater_room(node/init DEPS foundation/base protocol/records machines/configs machines/group io/linux engine/metadata_log node/config)
+highwater_room(node/process DEPS foundation/base io/linux engine/metadata_log node/config node/format node LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
 add_executable(highwater ${main_sources})

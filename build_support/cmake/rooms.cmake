@@ -6,7 +6,8 @@
 
 # A release is optimised across rooms at link time (-flto in the preset), which compiles all that takes part a second time.
 # So only the way of a record takes part; what decides about the cluster, or runs at the start, is optimised room by room.
-set(HIGHWATER_OFF_THE_WAY machines/configs machines/metadata machines/raft machines/controller machines/group machines/txn engine/quorum
+set(HIGHWATER_OFF_THE_WAY machines/configs machines/metadata machines/raft machines/controller machines/group machines/txn
+  engine/metadata_log engine/raft engine/controller engine/membership engine/quorum
   engine/coordination node/config node node/format node/init node/process node/scripts client/cluster client/consumer client/admin
   machines/sasl io/linux/identity auth/settings auth/client auth/server)
 

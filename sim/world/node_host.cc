@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "engine/quorum/format.h"
+#include "engine/metadata_log/format.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"
 #include "node/node.h"

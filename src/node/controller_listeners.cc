@@ -4,18 +4,20 @@
 
 #include <utility>
 
+#include "engine/quorum/quorum.h"
 #include "node/listening.h"
 
 namespace highwater::node {
 
 ControllerListeners::ControllerListeners(Deps deps)
-    : controller_(deps.cores, 0, deps.quorum, engine::ControllerDoor::Reach::here), metadata_log_(deps.quorum) {
+    : controller_(deps.cores, 0, deps.quorum.router(), engine::ControllerChannel::Reach::here) {
   doors_.reactor = &deps.cores.reactor(0);
   doors_.settings = &deps.settings;
   doors_.cluster_id = std::move(deps.cluster_id);
   doors_.metadata = &deps.publisher;
   doors_.controller = &controller_;
-  doors_.metadata_log = &metadata_log_;
+  doors_.metadata_log = &deps.quorum.raft_service();
+  doors_.broker_connections = &deps.quorum.broker_connections();
   doors_.log_levels = &deps.log_levels;
   const auto endpoints = endpoints_of(deps.settings, server::ListenerKind::controller);
   const Logger log =

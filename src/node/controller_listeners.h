@@ -6,9 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/controller_door.h"
-#include "engine/quorum/log_door.h"
-#include "engine/quorum/metadata_publisher.h"
+#include "engine/membership/controller_channel.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"
@@ -46,8 +45,7 @@ class ControllerListeners {
   io::Task<void> stop() { return server_->stop(); }
 
  private:
-  engine::ControllerDoor controller_;
-  engine::MetadataLogDoor metadata_log_;
+  engine::ControllerChannel controller_;
   server::Doors doors_;
   std::optional<server::Server> server_;  // last: its connections use all of the above
 };

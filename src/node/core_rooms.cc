@@ -53,7 +53,7 @@ CoreRooms::CoreRooms(CoreDeps deps)
 void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::string cluster_id) {
   partitions_.emplace(deps_.cores, deps_.self, hosts.partitions, publisher_.image());
   groups_.emplace(deps_.cores, deps_.self, hosts.coordination, publisher_.image());
-  controller_.emplace(deps_.cores, deps_.self, quorum);
+  controller_.emplace(deps_.cores, deps_.self, quorum.router());
   producer_ids_.emplace(reactor_, *controller_);
   open_doors_of_transactions(hosts);
   in_sync_changes_.emplace(engine::InSyncChanges::Deps{

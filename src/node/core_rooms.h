@@ -16,9 +16,9 @@
 #include "engine/coordination/txn_writes.h"
 #include "engine/fetcher/fetcher.h"
 #include "engine/in_sync/in_sync_changes.h"
-#include "engine/quorum/controller_door.h"
-#include "engine/quorum/metadata_publisher.h"
-#include "engine/quorum/producer_ids.h"
+#include "engine/membership/controller_channel.h"
+#include "engine/membership/producer_ids.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/replica_manager/partition_router.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
@@ -64,7 +64,7 @@ class CoreRooms {
   engine::MetadataPublisher& publisher() { return publisher_; }
   engine::ReplicaManager& host() { return host_; }
   engine::CoordinationHost& coordination() { return coordination_; }
-  engine::ControllerDoor& controller() { return *controller_; }
+  engine::ControllerChannel& controller() { return *controller_; }
 
   // The hosts of all cores, by core.
   struct Hosts {
@@ -94,7 +94,7 @@ class CoreRooms {
   engine::CoordinationHost coordination_;
   std::optional<engine::PartitionRouter> partitions_;
   std::optional<engine::GroupDoor> groups_;
-  std::optional<engine::ControllerDoor> controller_;
+  std::optional<engine::ControllerChannel> controller_;
   std::optional<engine::ProducerIds> producer_ids_;
   std::optional<engine::TxnPeers> txn_peers_;
   std::optional<engine::Markers> markers_;

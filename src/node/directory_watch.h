@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "engine/log_dirs/log_dirs.h"
-#include "engine/quorum/broker_lifecycle.h"
-#include "engine/quorum/controller_door.h"
+#include "engine/membership/broker_lifecycle.h"
+#include "engine/membership/controller_channel.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
@@ -25,7 +25,7 @@ class DirectoryWatch {
     std::vector<engine::ReplicaManager*> hosts;  // by core
     engine::LogDirs& directories;
     engine::BrokerLifecycle& lifecycle;
-    engine::ControllerDoor& controller;
+    engine::ControllerChannel& controller;
     NodeId self;
     Logger log;
   };

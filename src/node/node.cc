@@ -9,8 +9,8 @@
 
 #include "engine/log_cleaner/cleaner_slots.h"
 #include "engine/log_dirs/log_dirs.h"
-#include "engine/quorum/broker_lifecycle.h"
-#include "engine/quorum/meta_properties.h"
+#include "engine/membership/broker_lifecycle.h"
+#include "engine/metadata_log/meta_properties.h"
 #include "engine/quorum/quorum.h"
 #include "engine/replica_manager/partition_owner.h"
 #include "node/checkpoints.h"
@@ -383,7 +383,7 @@ io::Task<Result<void>> Node::Body::start_broker() {
   broker.previous_epoch = directories->previous_broker_epoch().value_or(-1);
 
   lifecycle.emplace(
-      engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), *quorum,
+      engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), quorum->images(), quorum->status(),
                                     log.named("kafka.server.BrokerLifecycleManager",
                                               fmt::format("[BrokerLifecycleManager id={}] ", settings.node_id))},
       std::move(broker),

@@ -2,7 +2,7 @@
 // replica on this node. One per node, on core 0.
 #pragma once
 
-#include "engine/quorum/metadata_publisher.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "foundation/base/log.h"
 
 namespace highwater::node {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "engine/quorum/metadata_publisher.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"

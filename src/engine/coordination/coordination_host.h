@@ -9,7 +9,7 @@
 #include "engine/coordination/group_coordinator.h"
 #include "engine/coordination/held_requests.h"
 #include "engine/coordination/txn_coordinator.h"
-#include "engine/quorum/metadata_publisher.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/replica_manager/replica_manager.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/coordination/markers.h"
-#include "engine/quorum/producer_ids.h"
+#include "engine/membership/producer_ids.h"
 
 namespace highwater::engine {
 

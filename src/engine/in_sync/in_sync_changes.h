@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "engine/quorum/controller_door.h"
+#include "engine/membership/controller_channel.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "foundation/base/log.h"
 #include "io/reactor.h"
@@ -18,7 +18,7 @@ class InSyncChanges final : public IsrChangeSender {
  public:
   struct Deps {
     io::Reactor& reactor;
-    ControllerDoor& controller;
+    ControllerChannel& controller;
     ReplicaManager& host;
     Logger log;
   };

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/snapshot_file.h"
+#include "engine/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "foundation/base/random.h"
 #include "protocol/messages/describe_quorum_request.h"
@@ -29,7 +29,7 @@ io::Task<std::int16_t> raise(TestNode& node) {
   update.upgrade_type = 1;
   ControllerCaller caller;
   caller.request_bytes = node.witness.request_bytes;
-  auto answer = co_await node.door.ask<messages::UpdateFeaturesResponse>(request, std::move(caller));
+  auto answer = co_await node.channel.ask<messages::UpdateFeaturesResponse>(request, std::move(caller));
   co_return answer.error_code;
 }
 
@@ -40,7 +40,7 @@ io::Task<Uuid> voter_directory(TestNode& node) {
   topic.topic_name = "__cluster_metadata";
   topic.partitions.emplace_back();
   const ControllerCaller caller;
-  auto answer = co_await node.door.ask<messages::DescribeQuorumResponse>(request, caller);
+  auto answer = co_await node.channel.ask<messages::DescribeQuorumResponse>(request, caller);
   co_return answer.topics.at(0).partitions.at(0).current_voters.at(0).replica_directory_id;
 }
 

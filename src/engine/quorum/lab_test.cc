@@ -111,10 +111,10 @@ TestNode::TestNode(Process& own, const MetaProperties& directory, Witness& seen)
       cores(reactors_of(process)),
       publishers(process.cores()),
       quorum(cores, publisher_list(), options_for(process, directory, seen), Logger(silent_log_sink(), "test")),
-      door(cores, process.cores() - 1, quorum),
-      lifecycle({process.reactor(0), own_door, quorum, Logger(silent_log_sink(), "test")},
+      channel(cores, process.cores() - 1, quorum.router()),
+      lifecycle({process.reactor(0), own_channel, quorum.images(), quorum.status(), Logger(silent_log_sink(), "test")},
                 identity(process, directory, seen), {}),
-      ids(process.reactor(process.cores() - 1), door) {}
+      ids(process.reactor(process.cores() - 1), channel) {}
 
 std::vector<MetadataPublisher*> TestNode::publisher_list() {
   std::vector<MetadataPublisher*> list;
@@ -146,7 +146,7 @@ io::Task<std::int16_t> TestNode::try_create(std::string name) {
   request.topics.push_back(std::move(topic));
   ControllerCaller caller;
   caller.request_bytes = witness.request_bytes;
-  auto answer = co_await door.ask<messages::CreateTopicsResponse>(request, std::move(caller));
+  auto answer = co_await channel.ask<messages::CreateTopicsResponse>(request, std::move(caller));
   const std::int16_t error = answer.topics.at(0).error_code;
   if (error == 0) {
     witness.acknowledged.insert(name);

@@ -1,160 +1,187 @@
 #include "engine/quorum/quorum.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "engine/quorum/quorum_core.h"
-#include "engine/quorum/quorum_follow.h"
+#include "engine/controller/active_controller.h"
+#include "engine/controller/event_queue.h"
+#include "engine/controller/voter_changes.h"
+#include "engine/membership/controller_registration.h"
+#include "engine/membership/controller_router.h"
+#include "engine/raft/raft_recovery.h"
+#include "engine/raft/raft_service.h"
+#include "engine/raft/replication_loop.h"
 
 namespace highwater::engine {
 
 namespace {
 
-// The metadata log's share: few files, a tail that is read only by what comes later than this release.
-constexpr std::size_t open_files = 16;
-constexpr std::size_t tail_bytes = std::size_t{8} << 20;
-constexpr std::size_t index_bytes = std::size_t{1} << 20;
+RaftOptions to_raft_options(const QuorumOptions& options) {
+  return {.node = options.controller.node,
+          .cluster_id = options.controller.cluster_id,
+          .directory_id = options.directory_id,
+          .incarnation = options.incarnation,
+          .is_controller = options.is_controller,
+          .auto_join = options.joins_by_itself,
+          .listeners = options.controller_listeners,
+          .static_voters = options.static_voters,
+          .has_bootstrap_servers = !options.controllers.controllers.empty(),
+          .times = options.times,
+          .request_timeout = options.controllers.request_timeout};
+}
 
 }  // namespace
 
-Offset QuorumCore::Progress::lowest() const { return *std::ranges::min_element(applied); }
+// Each member depends only on those above it. Calls in the other direction use the constructor's callbacks.
+struct Quorum::Impl {
+  Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger);
 
-void QuorumCore::Progress::note(CoreIndex core, Offset offset) {
-  applied[core] = offset;
-  const Offset reached = lowest();
-  for (auto& [wanted, promise] : waiters) {
-    if (wanted <= reached) promise.complete({});
-  }
-  std::erase_if(waiters, [](const auto& waiter) { return !waiter.second.pending(); });
+  io::Task<Result<void>> start();
+  void give_up();
+  io::Task<void> stop();
+  void on_failure();
+
+  io::Reactor& reactor;
+  Logger log;
+  RaftOptions options;
+  bool given_up = false;
+  io::Promise<std::string> failure_waiter;
+
+  QuorumStatus status;
+  MetadataLog metadata_log;
+  ImageDistributor images;
+  ControllerLink link;
+  RaftDriver driver;
+  LogReplayer replayer;
+  SnapshotGenerator snapshots;
+  RaftLeader leader;
+  RaftFollower follower;
+  ReplicationLoop replication;
+  RaftService service;
+  ControllerEventQueue events;
+  ActiveController active_controller;
+  VoterChanges voters;
+  ControllerRouter router;
+  ControllerRegistration registration;
+};
+
+Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger)
+    : reactor(cores.reactor(0)),
+      log(std::move(logger)),
+      options(to_raft_options(config)),
+      status([this] { on_failure(); }),
+      metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms},
+                   {.on_rolled_back = [this](Offset end) { replication.on_rolled_back(end); },
+                    .on_failed = [this](std::string reason) { status.fail(std::move(reason)); }},
+                   log),
+      images(cores, std::move(publishers)),
+      link(reactor, std::move(config.controllers), log),
+      driver({reactor, options, status, link, log}, metadata_log.quorum_state_path(), [this] { leader.step_down(); }),
+      replayer(options, status, metadata_log, driver),
+      snapshots({reactor, status, metadata_log, images, driver, log}, config.snapshots),
+      leader({reactor, status, metadata_log, images, driver, replayer, snapshots, log}),
+      follower({reactor, options, status, metadata_log, images, link, driver, replayer, snapshots, log},
+               [this] { registration.register_if_missing(*images.image()); }),
+      replication(reactor, status, driver, leader, follower),
+      service({reactor, options, status, metadata_log, driver, leader, log}),
+      events({reactor, driver, leader, replayer, log}, std::move(config.controller)),
+      active_controller({reactor, options, driver, leader, replayer, events, log}, config.idle_interval),
+      voters({reactor, options, status, driver, leader, events}),
+      router(reactor, link, driver, {leader, events, voters}),
+      registration(cores, options, router, log) {
+  leader.set_listener(active_controller);
 }
 
-QuorumCore::QuorumCore(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions options, Logger log)
-    : cores_(cores),
-      publishers_(std::move(publishers)),
-      options_(std::move(options)),
-      log_(std::move(log)),
-      reactor_(cores.reactor(0)),
-      shared_(reactor_, open_files, tail_bytes, index_bytes),
-      snapshots_(reactor_, log_directory(), log_),
-      schedule_(options_.snapshots, reactor_.now()),
-      news_(reactor_),
-      comings_and_goings_(reactor_),
-      voter_news_(reactor_),
-      brokers_(comings_and_goings_),
-      ground_(
-          std::make_shared<Ground>(Ground{metadata::MetadataLoader(std::make_shared<const metadata::MetadataImage>()),
-                                          controller::Controller(options_.controller)})),
-      progress_(std::make_shared<Progress>()),
-      upkeep_(reactor_.ready()),
-      tasks_(reactor_.ready()) {
-  HW_CHECK(publishers_.size() == cores_.count());
-  progress_->applied.assign(cores_.count(), no_offset);
-  following_ = std::make_unique<Following>(reactor_, options_.controllers, log_);
-  if (options_.is_controller) following_->link.be_at_home(*this);
-}
+io::Task<Result<void>> Quorum::Impl::start() {
+  auto recovered = co_await recover_raft(reactor, options, metadata_log, replayer, log);
+  if (!recovered.has_value()) co_return std::unexpected(recovered.error());
+  driver.initialize(std::move(recovered->raft));
+  active_controller.set_bootstrap(std::move(recovered->bootstrap));
+  snapshots.add_bytes(recovered->replayed_bytes);
 
-QuorumCore::~QuorumCore() {
-  // Waiters belong to frames of this core; nobody completes them any more.
-  progress_->waiters.clear();
-}
+  const bool is_only_voter = driver.raft().is_only_voter();
+  auto caught_up = replication.start();
+  if (options.is_controller) driver.start_timer();
+  if (given_up) give_up();
+  auto outcome = co_await std::move(caught_up);
+  if (outcome.has_value()) outcome = replayer.check_features();
+  if (!outcome.has_value()) co_return outcome;
 
-io::Task<Result<void>> QuorumCore::start() {
-  auto loaded = co_await load();
-  if (!loaded.has_value()) co_return loaded;
-  auto begun = co_await follow();
-  if (!begun.has_value()) co_return begun;
-  tasks_.spawn(clean_rounds());
+  const Offset target = is_only_voter ? metadata_log.next_offset() - 1 : images.image()->offset();
+  if (!status.failed()) co_await images.wait_applied(target);
+  if (status.failed()) co_return failure(status.failure_reason());
+  snapshots.start_cleaner();
   co_return Result<void>{};
 }
 
-bool QuorumCore::runs() const { return !stopping_ && fenced_.empty(); }
-
-// The others need not find out by themselves.
-io::Task<void> QuorumCore::resign() {
-  raft_->resign(reactor_.now());
-  go_on();
-  auto on_disk = settled();
-  co_await std::move(on_disk);
-  const Instant patience = reactor_.now() + Duration::from_seconds(1);
-  while (following_->leaves > 0 && reactor_.now() < patience) co_await following_->roles.wait(patience);
+void Quorum::Impl::give_up() {
+  given_up = true;
+  status.end_catch_up(failure("the node was stopped before a controller answered"));
 }
 
-io::Task<void> QuorumCore::stop() {
-  if (raft_.has_value() && raft_->leads() && !raft_->leads_alone() && runs()) co_await resign();
-  stopping_ = true;
-  active_ = false;
-  news_.ring();
-  voter_news_.ring();
-  snapshots_.give_up();
-  co_await stop_following();
-  auto finished = upkeep_.drained();
-  co_await std::move(finished);
-  if (committing_) {
-    auto [promise, future] = reactor_.make_future<io::Done>();
-    drained_ = std::move(promise);
-    co_await std::move(future);
-  }
-  // A log that was not loaded is left as it is.
-  const bool leads = raft_.has_value() && raft_->leads();
-  if (raft_.has_value() && (store_->ready() || (leads && !store_->fenced()))) {
-    auto closed = co_await store_->close();
-    if (closed.has_value()) {
-      co_await write_recovery_point(store_->durable_end());
-    } else {
-      log_.error("The metadata log in {} was not closed cleanly", log_directory());
-    }
-  }
+io::Task<void> Quorum::Impl::stop() {
+  if (driver.leads() && !driver.leads_alone() && status.running()) co_await driver.resign();
+  status.begin_stop();
+  leader.stop();
+  voters.stop();
+  metadata_log.snapshots().give_up();
+  registration.stop();
+  follower.stop();
+  driver.stop();
+  link.close();
+
+  co_await router.drained();
+  metadata_log.release_waiter();
+  co_await replication.drained();
+  co_await driver.wait_persisted();
+  co_await voters.drained();
+  co_await events.wait_idle();
+  co_await snapshots.drained();
+  co_await leader.drained();
+
+  // A log that was not recovered is left untouched.
+  if (!driver.initialized()) co_return;
+  const LogStore& store = metadata_log.store();
+  if (store.ready() || (driver.leads() && !store.fenced())) co_await metadata_log.close();
 }
 
-Offset QuorumCore::applied() const { return progress_->lowest(); }
-
-Offset QuorumCore::high_watermark() const {
-  return raft_.has_value() ? raft_->high_watermark().value_or(no_offset) : no_offset;
-}
-
-io::Future<io::Done> QuorumCore::applied_everywhere(Offset offset) {
-  if (!fenced_.empty() || progress_->lowest() >= offset) return io::Future<io::Done>::ready({});
-  auto [promise, future] = reactor_.make_future<io::Done>();
-  progress_->waiters.emplace_back(offset, std::move(promise));
-  return std::move(future);
-}
-
-bool QuorumCore::note_follower(const raft::ReplicaKey& follower, Offset log_end) {
-  if (follower.id < 0) return true;
-  if (follower.id == options_.controller.node) {
-    log_.error("A node with node.id={}, which is this controller's, asks for the metadata log: give it another one",
-               follower.id);
-    return false;
-  }
-  const Instant now = reactor_.now();
-  observers_.forget_silent(now);
-  observers_.on_fetch(follower, log_end, raft_->is_voter(follower) ? store_->end() : high_watermark(), now);
-  raft_->on_fetch(follower, log_end, now);
-  note_commits();
-  return true;
-}
-
-io::Future<std::string> QuorumCore::wait_fenced() {
-  if (!fenced_.empty()) return io::Future<std::string>::ready(fenced_);
-  auto [promise, future] = reactor_.make_future<std::string>();
-  fenced_promise_ = std::move(promise);
-  return std::move(future);
+// Releases everything that waits, and lets another voter take over.
+void Quorum::Impl::on_failure() {
+  log.error("The controller stops: {}", status.failure_reason());
+  leader.abort();
+  images.release_waiters();
+  metadata_log.release_waiter();
+  if (failure_waiter.pending()) failure_waiter.complete(status.failure_reason());
+  driver.role_changed().notify();
+  if (!driver.initialized() || driver.leads_alone()) return;
+  driver.raft().resign(reactor.now());
+  driver.advance();
 }
 
 Quorum::Quorum(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions options, Logger log)
-    : core_(std::make_unique<QuorumCore>(cores, std::move(publishers), std::move(options), std::move(log))) {}
+    : impl_(std::make_unique<Impl>(cores, std::move(publishers), std::move(options), std::move(log))) {}
 Quorum::~Quorum() = default;
 
-io::Task<Result<void>> Quorum::start() { return core_->start(); }
-io::Task<void> Quorum::stop() { return core_->stop(); }
-void Quorum::give_up() { core_->give_up(); }
+io::Task<Result<void>> Quorum::start() { return impl_->start(); }
+io::Task<void> Quorum::stop() { return impl_->stop(); }
+void Quorum::give_up() { impl_->give_up(); }
 
-Offset Quorum::applied() const { return core_->applied(); }
-Offset Quorum::high_watermark() const { return core_->high_watermark(); }
-Epoch Quorum::leader_epoch() const { return core_->raft() == nullptr ? no_epoch : core_->raft()->epoch(); }
-NodeId Quorum::leader() const { return core_->raft() == nullptr ? no_node : core_->raft()->leader(); }
-const metadata::MetadataImage& Quorum::image() const { return core_->image(); }
-const std::string& Quorum::fenced() const { return core_->fenced(); }
-io::Future<std::string> Quorum::wait_fenced() { return core_->wait_fenced(); }
+Offset Quorum::applied() const { return impl_->images.applied(); }
+Offset Quorum::high_watermark() const { return impl_->driver.high_watermark(); }
+Epoch Quorum::leader_epoch() const { return impl_->driver.initialized() ? impl_->driver.raft().epoch() : no_epoch; }
+NodeId Quorum::leader() const { return impl_->driver.leader(); }
+const std::string& Quorum::fenced() const { return impl_->status.failure_reason(); }
+
+io::Future<std::string> Quorum::wait_fenced() {
+  if (impl_->status.failed()) return io::Future<std::string>::ready(fenced());
+  auto [promise, future] = impl_->reactor.make_future<std::string>();
+  impl_->failure_waiter = std::move(promise);
+  return std::move(future);
+}
+
+ControllerRouter& Quorum::router() { return impl_->router; }
+RaftService& Quorum::raft_service() { return impl_->service; }
+BrokerConnections& Quorum::broker_connections() { return impl_->active_controller.broker_connections(); }
+const ImageDistributor& Quorum::images() const { return impl_->images; }
+const QuorumStatus& Quorum::status() const { return impl_->status; }
 
 }  // namespace highwater::engine

@@ -1,18 +1,14 @@
-// The metadata quorum as this node sees it, on core 0, over its log of `__cluster_metadata-0`; committed images go to
-// every core in order. With the controller role it is the raft machine and the controller machine: loads, elects (a
-// quorum of one elects itself at once), appends with an fsync before any answer. Where another controller is active,
-// the log is a copy of its log. Doors and lifecycles of the other rooms reach the controller through ControllerDoor.
-// Kafka: KafkaRaftManager, QuorumController and MetadataLoader.
+// This node's member of the metadata quorum. Creates, connects, starts and stops the classes of engine/metadata_log,
+// engine/raft, engine/controller and engine/membership. A broker is an observer; a node with the controller role may
+// vote and become the active controller. Used on core 0. Kafka: SharedServer, KafkaRaftManager.
 #pragma once
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "engine/quorum/controller_link.h"
+#include "engine/raft/controller_link.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/log.h"
 #include "foundation/base/result.h"
@@ -27,17 +23,21 @@
 
 namespace highwater::engine {
 
+class BrokerConnections;
+class ControllerRouter;
 class Cores;
+class ImageDistributor;
 class MetadataPublisher;
-class QuorumCore;
+class QuorumStatus;
+class RaftService;
 
 struct QuorumOptions {
   std::string metadata_directory;  // the log directory that holds __cluster_metadata-0 and bootstrap.checkpoint
   Uuid directory_id;               // of metadata_directory
   Uuid incarnation;                // fresh per process
-  // controller.quorum.voters, when the log names none (kraft.version 0). Of this node the id alone matters.
+  // controller.quorum.voters, used if the log names no voters (kraft.version 0). This node's address is ignored.
   std::vector<KnownController> static_voters;
-  std::vector<metadata::ListenerImage> controller_listeners;  // the first one is what other voters are told
+  std::vector<metadata::ListenerImage> controller_listeners;  // voters use the first
   raft::QuorumTimes times;
   Duration idle_interval = Duration::from_ms(500);  // metadata.max.idle.interval.ms; 0: no NoOp records
   std::int32_t segment_bytes = 1 << 30;             // metadata.log.segment.bytes
@@ -46,42 +46,46 @@ struct QuorumOptions {
   controller::ControllerSettings controller;
   bool is_controller = true;
   bool joins_by_itself = false;  // controller.quorum.auto.join.enable
-  // Where other controllers are, as the configuration knows them; the log may name more.
+  // The other controllers in the configuration. The log may name more.
   ControllerLinkOptions controllers;
 };
 
 class Quorum {
  public:
-  // Constructed and run on core 0. publishers[i] belongs to core i. Everything handed in outlives it.
+  // publishers[i] belongs to core i. The cores and publishers must outlive this.
   Quorum(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions options, Logger log);
   ~Quorum();
   Quorum(const Quorum&) = delete;
   Quorum& operator=(const Quorum&) = delete;
 
-  // Loads the log; returns when there is a leader, this node or another one, and every core has applied what that has
-  // committed by now. This takes as long as no leader answers. The failure is one sentence that names the file.
+  // Recovers the log, then waits without a timeout until there is a leader and every core has applied what it has
+  // committed. A failure is one sentence for the operator.
   io::Task<Result<void>> start();
-  // Ends a start() that waits for a controller.
+  // Makes a start() that is waiting for a leader fail.
   void give_up();
-  // Refuses new requests, waits for what is being written, closes the log.
+  // Resigns, rejects new requests, waits for writes in progress and closes the log.
   io::Task<void> stop();
 
-  // The oldest offset over cores up to which images are applied.
+  // The lowest applied offset over all cores.
   Offset applied() const;
   Offset high_watermark() const;
   Epoch leader_epoch() const;
   NodeId leader() const;
-  // A write or fsync of the metadata log failed: the controller answers no more and the node must stop. Why, or empty.
+  // The reason of a fatal error, such as a failed fsync, after which the node must stop. Empty if there is none.
   const std::string& fenced() const;
-  // The committed metadata. To be called on core 0.
-  const metadata::MetadataImage& image() const;
-  // Ready with the reason when that happens. One waiter.
+  // Completes with that reason. One waiter.
   io::Future<std::string> wait_fenced();
 
+  // These are valid from construction on. Any core may call router() to create its ControllerChannel.
+  ControllerRouter& router();
+  RaftService& raft_service();
+  BrokerConnections& broker_connections();
+  const ImageDistributor& images() const;
+  const QuorumStatus& status() const;
+
  private:
-  friend class ControllerDoor;
-  friend class MetadataLogDoor;
-  std::unique_ptr<QuorumCore> core_;
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace highwater::engine

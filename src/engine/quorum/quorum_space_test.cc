@@ -70,11 +70,11 @@ io::Task<void> too_much(TestNode& node) {
     request.topics.push_back(std::move(topic));
   }
   const ControllerCaller caller;
-  auto answer = co_await node.door.ask<messages::CreateTopicsResponse>(request, caller);
+  auto answer = co_await node.channel.ask<messages::CreateTopicsResponse>(request, caller);
   CHECK(answer.topics.at(0).error_code == api::wire_code(api::ErrorCode::record_list_too_large));
   CHECK(node.image().topic_count() == 0);
   request.topics.resize(200);
-  answer = co_await node.door.ask<messages::CreateTopicsResponse>(request, caller);
+  answer = co_await node.channel.ask<messages::CreateTopicsResponse>(request, caller);
   CHECK(answer.topics.at(0).error_code == 0);
   CHECK(node.image().topic_count() == 200);
   co_await node.end();

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/snapshot_file.h"
+#include "engine/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "foundation/base/random.h"
 #include "machines/metadata/features.h"
@@ -54,7 +54,7 @@ io::Task<void> raise_release(TestNode& node) {
   update.max_version_level = metadata::newest_metadata_version;
   update.upgrade_type = 1;
   const ControllerCaller caller;
-  auto answer = co_await node.door.ask<messages::UpdateFeaturesResponse>(request, caller);
+  auto answer = co_await node.channel.ask<messages::UpdateFeaturesResponse>(request, caller);
   CHECK(answer.error_code == 0);
   io::Reactor& reactor = node.process.reactor(0);
   const Instant patience = reactor.now() + Duration::from_seconds(20);
@@ -134,7 +134,7 @@ TEST_CASE("a static quorum keeps a quorum-state of version 0") {
   lab.live(second_life);
 }
 
-TEST_CASE("every core sees the images, and the door of another core answers") {
+TEST_CASE("every core sees the images, and the channel of another core answers") {
   Lab lab(3);
   lab.cores = 3;
   lab.live(first_life);

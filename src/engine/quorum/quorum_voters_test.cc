@@ -39,7 +39,7 @@ AddRaftVoterRequest newcomer() {
 template <class Response, class Request>
 io::Task<void> expect(TestNode& node, Request request, ErrorCode error, std::string message) {
   const ControllerCaller caller;
-  auto answer = co_await node.door.ask<Response>(request, caller);
+  auto answer = co_await node.channel.ask<Response>(request, caller);
   CHECK(api::error_from_wire(answer.error_code) == error);
   if constexpr (requires { answer.error_message; })
     CHECK((answer.error_message.has_value() ? answer.error_message->str() : std::string()) == message);

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/log_door.h"
-#include "engine/quorum/snapshot_file.h"
+#include "engine/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
+#include "engine/raft/raft_service.h"
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
 #include "io/sim/whole.h"
@@ -218,15 +218,15 @@ io::Task<void> follow_through_an_election(TestNode& node) {
     if (!entries.has_value()) continue;
     fetches = std::ranges::any_of(*entries, [](const auto& entry) { return entry.name.ends_with(".part"); });
   }
-  MetadataLogDoor door(node.quorum);
+  RaftService& service = node.quorum.raft_service();
   messages::BeginQuorumEpochRequest begin;
   auto& topic = begin.topics.emplace_back();
   topic.topic_name = "__cluster_metadata";
   auto& partition = topic.partitions.emplace_back();
   partition.leader_id = leading;
   partition.leader_epoch = 2;
-  MetadataLogDoor::Caller caller{"CONTROLLER", reactor.now()};
-  const auto heard = co_await door.begin_epoch(begin, std::move(caller));
+  RaftService::Caller caller{"CONTROLLER", reactor.now()};
+  const auto heard = co_await service.begin_epoch(begin, std::move(caller));
   CHECK(heard.topics.at(0).partitions.at(0).error_code == 0);
   auto followed = group.drained();
   co_await std::move(followed);

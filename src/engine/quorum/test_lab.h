@@ -1,4 +1,4 @@
-// For the tests of this room: one simulated machine whose processes are a quorum of one with its broker's lifecycle.
+// For the tests of this module: one simulated machine whose processes are a quorum of one with its broker's lifecycle.
 // A process lives by a script; what it acknowledged is kept in a Witness that outlives it.
 #pragma once
 
@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/broker_lifecycle.h"
-#include "engine/quorum/controller_door.h"
-#include "engine/quorum/format.h"
-#include "engine/quorum/meta_properties.h"
-#include "engine/quorum/metadata_publisher.h"
-#include "engine/quorum/producer_ids.h"
+#include "engine/membership/broker_lifecycle.h"
+#include "engine/membership/controller_channel.h"
+#include "engine/membership/producer_ids.h"
+#include "engine/metadata_log/format.h"
+#include "engine/metadata_log/meta_properties.h"
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/quorum/quorum.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/random.h"
@@ -67,8 +67,8 @@ struct TestNode {
   Cores cores;
   std::vector<MetadataPublisher> publishers;
   Quorum quorum;
-  ControllerDoor own_door{cores, 0, quorum};
-  ControllerDoor door;  // of the last core
+  ControllerChannel own_channel{cores, 0, quorum.router()};
+  ControllerChannel channel;  // of the last core
   BrokerLifecycle lifecycle;
   ProducerIds ids;
 };

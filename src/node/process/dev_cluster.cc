@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/meta_properties.h"
+#include "engine/metadata_log/meta_properties.h"
 #include "node/config/load.h"
 #include "node/format/format_verb.h"
 

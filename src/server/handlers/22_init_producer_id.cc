@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "engine/coordination/txn_door.h"
-#include "engine/quorum/producer_ids.h"
+#include "engine/membership/producer_ids.h"
 #include "machines/configs/broker_settings.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/quorum/log_door.h"
+#include "engine/raft/raft_service.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/metadata/features.h"

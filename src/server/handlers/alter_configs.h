@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/controller_door.h"
+#include "engine/membership/controller_channel.h"
 #include "io/on_worker.h"
 #include "server/handlers/config_changes.h"
 #include "server/handlers/controller_call.h"
@@ -100,7 +100,7 @@ io::Task<Response> altered(const Request& request, RequestContext& context, Chan
   }
   Response decided;
   if (!left.resources.empty()) {
-    engine::ControllerDoor& door = *context.doors.controller;
+    engine::ControllerChannel& door = *context.doors.controller;
     const engine::ControllerCaller caller = alter_configs_caller(context);
     auto answer = work->held ? door.ask<Response>(std::shared_ptr<const Request>(work, &left), caller)
                              : door.ask<Response>(left, caller);

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/controller_door.h"
+#include "engine/membership/controller_channel.h"
 #include "machines/controller/refusals.h"
 #include "protocol/api/error_code.h"
 #include "server/network/request_context.h"
@@ -64,7 +64,7 @@ Work work_on_topics(const Request& request, const RequestContext& context) {
 template <class Response, class Request>
 io::Future<Response> ask_controller(const Request& request, const RequestContext& context,
                                     engine::ControllerCaller caller) {
-  engine::ControllerDoor& door = *context.doors.controller;
+  engine::ControllerChannel& door = *context.doors.controller;
   if (!context.held) return door.ask<Response>(request, std::move(caller));
   return door.ask<Response>(std::shared_ptr<const Request>(context.held, &request), std::move(caller));
 }

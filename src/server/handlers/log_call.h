@@ -3,18 +3,19 @@
 
 #include <string>
 
-#include "engine/quorum/log_door.h"
+#include "engine/controller/broker_connections.h"
+#include "engine/raft/raft_service.h"
 #include "server/network/request_context.h"
 
 namespace highwater::server {
 
-inline engine::MetadataLogDoor::Caller log_caller(const RequestContext& context) {
+inline engine::RaftService::Caller log_caller(const RequestContext& context) {
   return {std::string(context.listener()), context.received};
 }
 
 // The controller hears from now on when this connection of the broker closes.
 inline void note_broker(RequestContext& context, NodeId broker) {
-  if (!context.peer.badge) context.peer.badge = context.doors.metadata_log->welcome(broker);
+  if (!context.peer.badge) context.peer.badge = context.doors.broker_connections->track(broker);
 }
 
 }  // namespace highwater::server

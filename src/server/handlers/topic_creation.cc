@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "engine/quorum/controller_door.h"
+#include "engine/membership/controller_channel.h"
 #include "engine/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/controller/limits.h"

@@ -28,7 +28,7 @@ class TopicCreation {
   struct Deps {
     io::Reactor& reactor;
     const configs::BrokerSettings& settings;
-    engine::ControllerDoor& controller;
+    engine::ControllerChannel& controller;
     engine::PartitionRouter& partitions;
     Logger log;
   };
@@ -49,7 +49,7 @@ class TopicCreation {
 
   io::Reactor& reactor_;
   const configs::BrokerSettings& settings_;
-  engine::ControllerDoor& controller_;
+  engine::ControllerChannel& controller_;
   engine::PartitionRouter& partitions_;
   Logger log_;
   std::uint64_t last_waiter_ = 0;

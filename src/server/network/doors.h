@@ -14,13 +14,14 @@ namespace highwater::configs {
 struct BrokerSettings;
 }
 namespace highwater::engine {
-class ControllerDoor;
+class BrokerConnections;
+class ControllerChannel;
 class GroupDoor;
 class Markers;
-class MetadataLogDoor;
 class MetadataPublisher;
 class PartitionRouter;
 class ProducerIds;
+class RaftService;
 class TxnDoor;
 class TxnWrites;
 }  // namespace highwater::engine
@@ -44,8 +45,9 @@ struct Doors {
   engine::TxnDoor* transactions = nullptr;        // likewise
   engine::TxnWrites* txn_writes = nullptr;        // likewise
   engine::Markers* markers = nullptr;             // likewise
-  engine::ControllerDoor* controller = nullptr;
-  engine::MetadataLogDoor* metadata_log = nullptr;  // on the listeners of controllers alone
+  engine::ControllerChannel* controller = nullptr;
+  engine::RaftService* metadata_log = nullptr;              // on the listeners of controllers alone
+  engine::BrokerConnections* broker_connections = nullptr;  // likewise
   engine::ProducerIds* producer_ids = nullptr;
   FetchSessions* fetch_sessions = nullptr;
   BelongingsKeeper* belongings = nullptr;  // null: nothing is kept for peers

@@ -1,0 +1,80 @@
+// A broker's session with the controller: registration, heartbeats, unfencing and controlled shutdown.
+// Used on core 0. Kafka: BrokerLifecycleManager.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "foundation/base/ids.h"
+#include "foundation/base/log.h"
+#include "foundation/base/result.h"
+#include "foundation/base/time.h"
+#include "foundation/base/uuid.h"
+#include "io/task.h"
+#include "machines/metadata/image.h"
+
+namespace highwater::io {
+class Reactor;
+}
+
+namespace highwater::engine {
+
+class ControllerChannel;
+class ImageDistributor;
+class QuorumStatus;
+
+struct BrokerIdentity {
+  NodeId id = no_node;
+  std::string cluster_id;
+  Uuid incarnation;                                // fresh per process
+  std::vector<metadata::ListenerImage> listeners;  // advertised
+  std::optional<std::string> rack;
+  std::vector<Uuid> directories;
+  BrokerEpoch previous_epoch = -1;  // from .kafka_cleanshutdown, -1 after an unclean stop
+};
+
+struct BrokerTimes {
+  Duration heartbeat_interval = Duration::from_ms(2000);      // broker.heartbeat.interval.ms
+  Duration session_timeout = Duration::from_ms(9000);         // broker.session.timeout.ms
+  Duration registration_timeout = Duration::from_ms(60'000);  // initial.broker.registration.timeout.ms
+  Duration shutdown_timeout = Duration::from_ms(300'000);     // controlled shutdown at most
+};
+
+class BrokerLifecycle {
+ public:
+  struct Deps {
+    io::Reactor& reactor;
+    ControllerChannel& channel;
+    const ImageDistributor& images;
+    const QuorumStatus& quorum_status;
+    Logger log;
+  };
+  BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times);
+  ~BrokerLifecycle();
+
+  // Registers and starts the heartbeats. The broker stays fenced until unfence().
+  io::Task<Result<BrokerEpoch>> start();
+  // Makes a start() or unfence() that is waiting for the controller fail.
+  void give_up();
+  // Call when the logs are recovered. Returns when the controller has unfenced the broker.
+  io::Task<Result<void>> unfence();
+  // Controlled shutdown. Returns the epoch for .kafka_cleanshutdown once other brokers lead this one's partitions, or
+  // earlier on a timeout or if no controller responds. No heartbeat is sent afterwards.
+  io::Task<BrokerEpoch> stop();
+
+  // Sets the failed log directories that heartbeats report.
+  void set_offline(std::vector<Uuid> directories);
+
+  BrokerEpoch epoch() const;
+  bool fenced() const;
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace highwater::engine

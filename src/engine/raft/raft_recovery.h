@@ -1,0 +1,32 @@
+// Start-up: reads `quorum-state`, bootstrap.checkpoint, the newest usable snapshot and the log, and creates the Raft
+// state machine from them. A damaged file is tolerated if the log makes it unnecessary.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/metadata_log/metadata_log.h"
+#include "engine/raft/log_replayer.h"
+#include "engine/raft/raft_options.h"
+#include "foundation/base/slice.h"
+#include "machines/controller/activation.h"
+
+namespace highwater::engine {
+
+// The content of bootstrap.checkpoint, which the first leader writes to an empty log.
+struct BootstrapMetadata {
+  controller::BootstrapSource source;
+  Slice bytes;  // the records borrow from it
+};
+
+struct RecoveredState {
+  raft::Raft raft;
+  BootstrapMetadata bootstrap;
+  std::uint64_t replayed_bytes = 0;
+};
+
+// Opens `metadata_log` and leaves `replayer` at the last offset known to be committed: the log end for a single voter,
+// otherwise the end of the snapshot. A failure is one sentence that names the file.
+io::Task<Result<RecoveredState>> recover_raft(io::Reactor& reactor, const RaftOptions& options,
+                                              MetadataLog& metadata_log, LogReplayer& replayer, Logger log);
+
+}  // namespace highwater::engine
