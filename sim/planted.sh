@@ -72,6 +72,8 @@ state_kept_after_failed_append      compacted_state
 epochs_run_over                     machines_txn_test
 producers_as_in_their_snapshot      cluster,lagging
 compacted_state_refused             compacted_state
+
+pending_offset_taken_for_none       exactly_once
 '
 place_of() { awk -v bug="$1" '$1 == bug { print $2 }' <<< "$bugs_and_places"; }
 bugs=${*:3}

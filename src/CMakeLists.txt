@@ -85,7 +85,7 @@ highwater_room(client/cluster DEPS foundation/base foundation/wire protocol/api 
 
 highwater_room(client/producer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
 
-highwater_room(client/consumer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
+highwater_room(client/consumer DEPS foundation/compress foundation/regex protocol/records client/cluster TEST_DEPS io/sim)
 
 highwater_room(client/admin DEPS foundation/crypto client/cluster client/consumer TEST_DEPS io/sim)
 

@@ -8,7 +8,7 @@
 # So only the way of a record takes part; what decides about the cluster, or runs at the start, is optimised room by room.
 set(HIGHWATER_OFF_THE_WAY machines/configs machines/metadata machines/raft machines/controller machines/group machines/txn
   engine/metadata_log engine/raft engine/controller engine/membership engine/quorum
-  engine/coordination node/config node node/format node/init node/process node/scripts client/cluster client/consumer client/admin
+  engine/coordination node/config node node/format node/init node/process node/scripts client/cluster client/admin
   machines/sasl io/linux/identity auth/settings auth/client auth/server)
 
 function(highwater_room path)

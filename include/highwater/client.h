@@ -61,7 +61,7 @@ struct Error {
     unsupported,  // the broker does not know this request, or not in a version that this client speaks
     damaged,      // what came is not what Kafka's protocol or the record's checksum promises
     closed,       // this object was closed
-    fenced,       // another producer has taken over the transactional.id: this one is of no use any more
+    fenced,       // another client has taken over the transactional.id or the group.instance.id: close this one
   };
 
   Kind kind = Kind::config;
@@ -93,6 +93,7 @@ struct Header {
 // What is behind the objects below; nobody outside sees more of it.
 class AdminBody;
 class ConsumerBody;
+class GroupMemberBody;
 class ProducerBody;
 struct RecordsMemory;
 
@@ -235,6 +236,39 @@ struct OnRebalance {
   std::function<void(const Partitions&)> lost = {};      // others may have them already: a commit would be refused
 };
 
+// The result of commit_async(). Called in the order of the commits, within a later poll(), commit() or close() and on
+// its thread. It may use the consumer, except for poll() and close().
+using OnCommit = std::function<void(const Offsets&, const Result<void>&)>;
+
+// A custom strategy for dividing partitions among the members of a classic group, like Java's
+// ConsumerPartitionAssignor. The functions run on the consumer's own thread: they must not throw or call the consumer.
+struct Assignor {
+  struct Member {
+    std::string id = {};
+    std::string instance = {};  // empty: no static member
+    std::string rack = {};
+    std::vector<std::string> topics = {};
+    Partitions owned = {};  // only in cooperative rebalances
+    std::string user_data = {};
+  };
+  struct Assignment {
+    Partitions partitions = {};
+    std::string user_data = {};
+  };
+  using Assignments = std::map<std::string, Assignment>;        // by member id; a missing member gets nothing
+  using PartitionCounts = std::map<std::string, std::int32_t>;  // by subscribed topic; 0 if it does not exist
+
+  std::string name = {};  // the group uses a name that all members offer
+  // Members keep reading during a rebalance. A partition that changes its owner is withheld until the old owner has
+  // revoked it; then `assign` is called again.
+  bool is_cooperative = false;
+  // Runs on the group's leader. An error is returned by poll(), and the rebalance starts over.
+  std::function<Result<Assignments>(const std::vector<Member>&, const PartitionCounts&)> assign = {};
+  // Optional: bytes that this member sends to the leader, and the assignment that comes back.
+  std::function<std::string(const std::vector<std::string>& topics)> user_data = {};
+  std::function<void(const Assignment&, std::int32_t generation)> on_assignment = {};
+};
+
 // Where an offset is looked for: at a timestamp, or at one of the ends.
 inline constexpr std::int64_t latest = -1;
 inline constexpr std::int64_t earliest = -2;
@@ -244,8 +278,12 @@ inline constexpr std::int64_t earliest = -2;
 //   group.id                the group; members of one group share the partitions of their topics
 //   group.protocol          classic, or consumer: the newer one, in which brokers assign (KIP-848)
 //   group.instance.id       makes a static member, which may be away for a session without a rebalance
-//   partition.assignment.strategy  range, or ...CooperativeStickyAssignor (classic only)
-//   auto.offset.reset       where a partition without a committed offset begins: latest, earliest, none (latest)
+//   partition.assignment.strategy  classic only; a list of range, roundrobin, sticky, cooperative-sticky or their
+//                           Java class names, in order of preference (range,cooperative-sticky)
+//   group.remote.assignor   the broker's assignor with group.protocol=consumer: uniform, range
+//   auto.offset.reset       where a partition without a committed offset begins: latest, earliest, none, or
+//                           by_duration: and an ISO 8601 duration, as by_duration:PT1H (latest)
+//   check.crcs              verifies the checksum of every batch (true)
 //   enable.auto.commit      commits what was polled, every auto.commit.interval.ms and when partitions go (true, 5000)
 //   max.poll.records        records of one poll() (500)
 //   max.poll.interval.ms    a member that does not call poll() for so long loses its partitions (300000)
@@ -260,6 +298,9 @@ class Consumer {
  public:
   // Does not wait for a broker. A setting that is wrong is told here.
   static Result<Consumer> open(const Config& config);
+  // Offers these assignors instead of the default ones. If partition.assignment.strategy is set, it selects among
+  // these and the built-in ones.
+  static Result<Consumer> open_with_assignors(const Config& config, const std::vector<Assignor>& assignors);
   Consumer(Consumer&&) noexcept;
   Consumer& operator=(Consumer&&) noexcept;
   // As close().
@@ -268,6 +309,11 @@ class Consumer {
   // Joins the group for these topics, instead of what was subscribed or assigned before. The partitions come with a
   // later poll().
   Result<void> subscribe(const std::vector<std::string>& topics, OnRebalance listener = {});
+  // The same for all topics whose whole name matches a regular expression in Java's syntax. New topics are found
+  // every metadata.max.age.ms (300000). Kafka's internal topics match only with exclude.internal.topics=false.
+  Result<void> subscribe_pattern(const std::string& pattern, OnRebalance listener = {});
+  // Rejoins a classic group, so that its leader sees changed Assignor::user_data.
+  void request_rebalance();
   // Reads these partitions, instead of what was subscribed or assigned before, without being a member of a group.
   Result<void> assign(const Partitions& partitions);
   // Reads nothing any more; leaves the group.
@@ -276,7 +322,8 @@ class Consumer {
   Partitions assignment() const;
 
   // The next records; none when the time is over, or after wakeup(). An error is something that does not pass by
-  // itself. Trouble that may pass (a broker that restarts) is no error: see trouble().
+  // itself. Trouble that may pass (a broker that restarts) is no error: see trouble(). A corrupt batch is reported
+  // after the records before it, and again until seek() or pause() gets past it.
   Result<Records> poll(Milliseconds limit);
   // Ends a poll() that waits in another thread, or else the next one.
   void wakeup();
@@ -287,9 +334,14 @@ class Consumer {
   // read next).
   Result<void> commit();
   Result<void> commit(const Offsets& offsets);
+  // The same without waiting. Commits take effect in order and are retried; rebalances and close() wait for them.
+  // Beyond 10000 pending commits, further ones fail at once.
+  Result<void> commit_async(OnCommit done = {});
+  Result<void> commit_async(const Offsets& offsets, OnCommit done = {});
   // For Producer::send_offsets(). With transactions, set enable.auto.commit=false.
   Membership membership() const;
-  // What the group has committed; partitions without a committed offset are missing.
+  // What the group has committed; partitions without a committed offset are missing. Waits while an offset is
+  // pending in an open transaction.
   Result<Offsets> committed(const Partitions& partitions);
 
   // The offset of the record that poll() gives next; an error when the partition is not assigned or has no position
@@ -314,6 +366,67 @@ class Consumer {
  private:
   explicit Consumer(std::unique_ptr<ConsumerBody> body);
   std::unique_ptr<ConsumerBody> body_;
+};
+
+// -- Groups with a custom protocol ------------------------------------------------------------------------------------
+
+// What the members of a group exchange if they share something other than partitions, as Kafka Connect's workers do.
+// The functions run on the member's own thread: they must not throw, or call poll() or close().
+struct GroupProtocol {
+  struct Member {
+    std::string id = {};
+    std::string instance = {};  // empty: no static member
+    std::string metadata = {};
+  };
+  using Assignments = std::map<std::string, std::string>;  // bytes by member id
+
+  std::string type = {};                // as "connect"; the same for all members
+  std::vector<std::string> names = {};  // of the variants that this member supports, in order of preference
+  // Optional: bytes that this member sends to the leader, whenever it joins.
+  std::function<std::string(const std::string& name)> metadata = {};
+  // Runs on the group's leader. An error is returned by poll(), and the rebalance starts over.
+  std::function<Result<Assignments>(const std::string& name, const std::vector<Member>&)> assign = {};
+};
+
+struct GroupEvent {
+  enum class Kind : std::uint8_t {
+    none,         // the time is over, or wakeup() was called
+    assigned,     // a rebalance has completed
+    rebalancing,  // the next poll() rejoins: first stop whatever must not run twice
+    lost,         // the session may have expired, and others may have the assignment already
+  };
+
+  Kind kind = Kind::none;
+  // The result of the latest rebalance.
+  std::int32_t generation = -1;
+  std::string member = {};
+  std::string leader = {};
+  std::string protocol = {};
+  std::string assignment = {};
+};
+
+// A member of such a group. Heartbeats are sent in the background. Settings: group.id, group.instance.id,
+// session.timeout.ms, heartbeat.interval.ms, and max.poll.interval.ms for how long a rebalance waits for this member.
+class GroupMember {
+ public:
+  // Does not wait for a broker. The first poll() joins.
+  static Result<GroupMember> open(const Config& config, GroupProtocol protocol);
+  GroupMember(GroupMember&&) noexcept;
+  GroupMember& operator=(GroupMember&&) noexcept;
+  // As close().
+  ~GroupMember();
+
+  Result<GroupEvent> poll(Milliseconds limit);
+  // Ends a poll() that waits in another thread, or else the next one.
+  void wakeup();
+  // Rejoins. The group rebalances if this member is the leader or its metadata has changed.
+  void request_rebalance();
+  // Leaves the group.
+  Result<void> close();
+
+ private:
+  explicit GroupMember(std::unique_ptr<GroupMemberBody> body);
+  std::unique_ptr<GroupMemberBody> body_;
 };
 
 // -- Administering ---------------------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 #include <fmt/core.h>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "workloads/own_log.h"
 
 namespace highwater::sim {
@@ -95,7 +95,7 @@ class Ager : public io::sim::Program, private OwnLog {
   io::Task<void> see_it_within_bounds() {
     bool bounded = false;
     for (int attempt = 0; attempt < final_attempts_max && !bounded; ++attempt) {
-      client::Consumer consumer(client_.cluster(), {.wait_ms_max = 50});
+      client::Fetcher consumer(client_.cluster(), {.wait_ms_max = 50});
       const Offset floor = client_.workload().bounds.floor(start_key());
       const auto start = co_await consumer.offset_for(topic(), 0, client::earliest_timestamp);
       if (start.has_value()) {

@@ -66,7 +66,7 @@ class Auditor : public io::sim::Program {
   }
 
   // The latest offset, or no_offset when nobody says it.
-  io::Task<Offset> offset_of(client::Consumer& consumer, Place place, std::int64_t timestamp) {
+  io::Task<Offset> offset_of(client::Fetcher& consumer, Place place, std::int64_t timestamp) {
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
       const auto offset = co_await consumer.offset_for(place.topic, place.partition, timestamp);
       if (offset.has_value()) co_return *offset;
@@ -78,7 +78,7 @@ class Auditor : public io::sim::Program {
   }
 
   io::Task<void> check_place(Place place) {
-    client::Consumer consumer(cluster_, {.wait_ms_max = 200});
+    client::Fetcher consumer(cluster_, {.wait_ms_max = 200});
     const Offset known = workload_->history->known_end(place);
     const Offset end = co_await offset_of(consumer, place, client::latest_timestamp);
     if (end == no_offset) co_return;
@@ -87,7 +87,7 @@ class Auditor : public io::sim::Program {
     consumer.assign(place.topic, place.partition, 0);
     int idle = 0;
     while (consumer.position(place.topic, place.partition) < end && idle < attempts_max) {
-      const client::PollResult result = co_await consumer.poll();
+      const client::FetchResult result = co_await consumer.poll();
       const std::size_t before = records.size();
       for (const auto& fetched : result.fetched) {
         for (const ReadRecord& record : records_of(*workload_, fetched)) {
@@ -106,7 +106,7 @@ class Auditor : public io::sim::Program {
   // A fetch is parked at the end; a record that is then acknowledged has to wake it, long before its time is over.
   io::Task<void> check_wake_up() {
     const Place place = workload_->places[random_.below(workload_->places.size())];
-    client::Consumer consumer(cluster_, {.wait_ms_max = parked_ms});
+    client::Fetcher consumer(cluster_, {.wait_ms_max = parked_ms});
     const Offset end = co_await offset_of(consumer, place, client::latest_timestamp);
     if (end == no_offset) co_return;
     consumer.assign(place.topic, place.partition, end);
@@ -115,7 +115,7 @@ class Auditor : public io::sim::Program {
     const Instant give_up_at = reactor_->now() + Duration::from_seconds(60);
     bool seen = false;
     while (!seen && reactor_->now() < give_up_at) {
-      const client::PollResult result = co_await consumer.poll();
+      const client::FetchResult result = co_await consumer.poll();
       for (const auto& fetched : result.fetched) seen = seen || !fetched.batches.empty();
     }
     const Instant now = reactor_->now();

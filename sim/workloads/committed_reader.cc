@@ -1,8 +1,8 @@
 #include <string>
 #include <utility>
 
-#include "client/consumer/consumer.h"
 #include "client/consumer/fetched_records.h"
+#include "client/consumer/fetcher.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {
@@ -23,8 +23,8 @@ class CommittedReader : public io::sim::Program {
   }
 
  private:
-  static client::ConsumerOptions options(Random& random) {
-    client::ConsumerOptions options;
+  static client::FetchOptions options(Random& random) {
+    client::FetchOptions options;
     options.wait_ms_max = static_cast<std::int32_t>(random.between(10, 1'000));
     options.partition_bytes_max = static_cast<std::int32_t>(random.between(100, 2'000));
     options.isolation = client::Isolation::read_committed;
@@ -35,7 +35,7 @@ class CommittedReader : public io::sim::Program {
     while (workload_->transacted.empty()) co_await reactor_->sleep_until(reactor_->now() + Duration::from_ms(100));
     for (const Place& place : workload_->transacted) consumer_.assign(place.topic, place.partition, 0);
     while (!workload_->audited) {
-      const client::PollResult result = co_await consumer_.poll();
+      const client::FetchResult result = co_await consumer_.poll();
       for (const auto& fetched : result.fetched) take(fetched);
     }
   }
@@ -56,7 +56,7 @@ class CommittedReader : public io::sim::Program {
   io::sim::SimReactor* reactor_;
   Workload* workload_;
   client::Cluster cluster_;
-  client::Consumer consumer_;
+  client::Fetcher consumer_;
   io::TaskGroup tasks_;
 };
 

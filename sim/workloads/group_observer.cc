@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/consumer/group_coordinator.h"
 #include "workloads/admin_client.h"
 
@@ -66,7 +66,7 @@ class GroupObserver : public io::sim::Program {
 
   // Empty when every group has read everything.
   io::Task<std::string> unfinished() {
-    client::Consumer consumer(client_.cluster(), {});
+    client::Fetcher consumer(client_.cluster(), {});
     Offsets ends;
     for (const GroupPartition& partition : partitions_) {
       const auto end = co_await consumer.offset_for(partition.topic, partition.index, client::latest_timestamp);

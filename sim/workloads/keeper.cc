@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/admin/configs.h"
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "protocol/api/internal_topics.h"
 #include "workloads/admin_client.h"
@@ -142,7 +142,7 @@ class Keeper : public io::sim::Program {
 
   // Nothing when it was not read up to the end.
   io::Task<std::optional<std::size_t>> read() {
-    client::Consumer consumer(client_.cluster(), {.wait_ms_max = 50});
+    client::Fetcher consumer(client_.cluster(), {.wait_ms_max = 50});
     const Instant begun = client_.now();
     const std::map<std::string, Newest> expected = newest_;
     const auto end = co_await consumer.offset_for(topic_, 0, client::latest_timestamp);
@@ -150,7 +150,7 @@ class Keeper : public io::sim::Program {
     Found found;
     consumer.assign(topic_, 0, 0);
     for (int idle = 0; consumer.position(topic_, 0) < *end && idle < idle_polls_max;) {
-      const client::PollResult result = co_await consumer.poll();
+      const client::FetchResult result = co_await consumer.poll();
       for (const auto& fetched : result.fetched)
         for (ReadRecord& record : records_of(client_.workload(), fetched)) found[record.offset] = std::move(record);
       idle = result.fetched.empty() ? idle + 1 : 0;

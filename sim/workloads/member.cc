@@ -4,7 +4,7 @@
 #include <map>
 #include <vector>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/consumer/group_member.h"
 #include "workloads/admin_client.h"
 
@@ -14,7 +14,7 @@ namespace {
 
 using client::GroupPartition;
 using client::GroupPartitions;
-using Protocol = client::GroupOptions::Protocol;
+using Protocol = GroupKind::Protocol;
 
 // A member of one of the cluster's groups: joins, reads, commits, and after a while leaves, crashes, or sleeps for
 // longer than its session lasts and goes on as if nothing had been. Then it comes again. In the end it stays until
@@ -39,6 +39,7 @@ class Member : public io::sim::Program {
   Groups& groups() { return client_.workload().groups; }
   // Then the coordinator assigns, and a commit of an older epoch is as good as a new one while nothing was revoked.
   bool may_be_assigned() const { return may_speak(Protocol::consumer); }
+  bool speaks_classic() const { return member_->options().protocol == client::GroupOptions::Protocol::classic; }
   bool may_speak(Protocol protocol) const { return std::ranges::count(protocols_, protocol) > 0; }
   // Whom the coordinator takes for one: a static member is its instance id, another one is new in each life.
   std::string name() const { return instance_id_.value_or(fmt::format("m{}.{}", number_, lives_)); }
@@ -49,8 +50,10 @@ class Member : public io::sim::Program {
     for (const Place& place : client_.workload().places) {
       if (options.topics.empty() || options.topics.back() != place.topic) options.topics.push_back(place.topic);
     }
-    options.protocol = protocols_[random.below(protocols_.size())];
-    const bool is_classic = options.protocol != Protocol::consumer;
+    const Protocol protocol = protocols_[random.below(protocols_.size())];
+    const bool is_classic = protocol != Protocol::consumer;
+    if (!is_classic) options.protocol = client::GroupOptions::Protocol::consumer;
+    options.assignors = {client::find_assignor(protocol == Protocol::range ? "range" : "cooperative-sticky")};
     options.session_timeout = is_classic ? Duration::from_ms(random.between(1'500, 6'000)) : groups().consumer_session;
     options.heartbeat_interval = Duration::from_ms(options.session_timeout.ms() / random.between(3, 8));
     // Whoever is late with giving up what was revoked loses its place; sessions shall end first.
@@ -74,9 +77,9 @@ class Member : public io::sim::Program {
     claim_nothing();
     groups().history.leaves(group_, name());
     member_ = client::make_group_member(client_.cluster(), draw_options());
-    consumer_ = std::make_unique<client::Consumer>(
+    consumer_ = std::make_unique<client::Fetcher>(
         client_.cluster(),
-        client::ConsumerOptions{.wait_ms_max = static_cast<std::int32_t>(client_.random().between(20, 400))});
+        client::FetchOptions{.wait_ms_max = static_cast<std::int32_t>(client_.random().between(20, 400))});
     end_at_ = client_.now() + Duration::from_ms(client_.random().between(500, 12'000));
     fenced_ = false;
     owned_in_ = -1;
@@ -135,7 +138,7 @@ class Member : public io::sim::Program {
     const client::GroupChange change = co_await member_->step();
     history.released(group_, name(), change.lost, client_.now());
     if (member_->identity().member_id != before.member_id) owned_in_ = -1;  // the group may be another one, too
-    if (!change.trouble.has_value() && change.lost.empty() && !change.joins_anew) check_owned(begin);
+    if (!change.error.has_value() && change.lost.empty() && !change.must_rejoin) check_owned(begin);
     if (!change.revoked.empty()) {
       co_await commit(among(change.revoked));
       giving_up_ = change.revoked;
@@ -149,7 +152,7 @@ class Member : public io::sim::Program {
     const client::MemberIdentity& now = member_->identity();
     const bool is_outdated = now.generation != before.generation || now.member_id != before.member_id;
     if (is_outdated && before.generation > 0 && client_.random().below(2) == 0) co_await commit_as(before, formerly_);
-    fenced_ = change.trouble.has_value() && !client::is_passing(*change.trouble);
+    fenced_ = change.error.has_value() && !client::is_retriable(change.error->action);
   }
 
   void check_owned(Instant begin) {
@@ -161,10 +164,9 @@ class Member : public io::sim::Program {
     if (may_be_assigned()) session = std::min(session, groups().consumer_session);
     // While a coordinator loads its groups, it answers every heartbeat of the classic protocol with NONE, as Apache
     // Kafka's does. That says nothing to a member whose session may have ended before.
-    const bool is_classic = member_->options().protocol != Protocol::consumer;
     const std::int32_t generation = member_->identity().generation;
     const bool is_vouched_for = generation != owned_in_ || begin <= owned_until_;
-    if (!is_vouched_for && is_classic) return;
+    if (!is_vouched_for && speaks_classic()) return;
     const Instant until = begin + session;
     owned_in_ = generation;
     owned_until_ = until;
@@ -179,7 +181,8 @@ class Member : public io::sim::Program {
     if (unread_.empty()) co_return;
     const GroupPartitions asked = unread_;
     const Instant begin = client_.now();
-    const auto committed = co_await member_->committed(asked);
+    const client::MemberIdentity who = speaks_classic() ? client::MemberIdentity() : member_->identity();
+    const auto committed = co_await member_->coordinator().committed(who, asked);
     if (!committed.has_value()) co_return;
     for (const auto& [partition, found] : *committed) {
       if (!found) continue;
@@ -280,7 +283,7 @@ class Member : public io::sim::Program {
   GroupPartitions unread_;     // ours, but nobody has said yet where the group is
   GroupPartitions giving_up_;  // revoked; the coordinator hears of it with the next step
   std::unique_ptr<client::GroupMember> member_;
-  std::unique_ptr<client::Consumer> consumer_;
+  std::unique_ptr<client::Fetcher> consumer_;
   AdminClient client_;  // last: its frames use all of the above
 };
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "workloads/reading.h"
 
@@ -59,7 +59,7 @@ io::Task<void> OwnLog::write() {
 io::Task<bool> OwnLog::read() {
   Rising& bounds = client_->workload().bounds;
   const Offset floor = bounds.floor(start_key());
-  client::Consumer consumer(client_->cluster(), {.wait_ms_max = 50});
+  client::Fetcher consumer(client_->cluster(), {.wait_ms_max = 50});
   const auto start = co_await consumer.offset_for(topic_.name, 0, client::earliest_timestamp);
   if (!start.has_value()) co_return false;
   saw_start(*start, floor);
@@ -73,10 +73,10 @@ io::Task<bool> OwnLog::read() {
   consumer.assign(topic_.name, 0, *start);
   for (int idle = 0; consumer.position(topic_.name, 0) < *end && idle < idle_polls_max;) {
     const Offset floor_then = bounds.floor(start_key());
-    const client::PollResult result = co_await consumer.poll();
+    const client::FetchResult result = co_await consumer.poll();
     // The records it asked for were deleted while it waited. With all of them gone no fetch tells where the log begins.
-    for (const auto& trouble : result.troubles)
-      if (trouble.kind == client::PollResult::Trouble::Kind::reset) was_reset = true;
+    for (const auto& trouble : result.problems)
+      if (trouble.kind == client::FetchProblem::Kind::reset) was_reset = true;
     for (const auto& fetched : result.fetched) {
       if (fetched.log_start != no_offset) saw_start(fetched.log_start, floor_then);
       begins = std::max(begins, fetched.log_start);

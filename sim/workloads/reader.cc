@@ -49,7 +49,7 @@ class TailReader : public io::sim::Program {
       : TailReader(process, workload, options(random, std::move(rack))) {}
 
  private:
-  TailReader(io::sim::Process& process, Workload& workload, client::ConsumerOptions options)
+  TailReader(io::sim::Process& process, Workload& workload, client::FetchOptions options)
       : reactor_(&process.reactor(0)),
         workload_(&workload),
         is_near_(!options.rack.empty()),
@@ -60,8 +60,8 @@ class TailReader : public io::sim::Program {
     tasks_.spawn(run());
   }
 
-  static client::ConsumerOptions options(Random& random, std::string rack) {
-    client::ConsumerOptions options;
+  static client::FetchOptions options(Random& random, std::string rack) {
+    client::FetchOptions options;
     options.names_leader_epoch = rack.empty() || random.below(2) == 0;
     options.rack = std::move(rack);
     options.wait_ms_max = static_cast<std::int32_t>(random.between(10, 2'000));
@@ -75,9 +75,9 @@ class TailReader : public io::sim::Program {
   io::Task<void> run() {
     for (const Place& place : workload_->places) consumer_.assign(place.topic, place.partition, no_offset);
     while (!workload_->audited) {
-      const client::PollResult result = co_await consumer_.poll();
+      const client::FetchResult result = co_await consumer_.poll();
       for (const auto& fetched : result.fetched) take(fetched);
-      for (const auto& trouble : result.troubles) take_trouble(trouble);
+      for (const auto& trouble : result.problems) take_trouble(trouble);
     }
   }
 
@@ -105,10 +105,10 @@ class TailReader : public io::sim::Program {
     memory.epoch = leader->epoch;
   }
 
-  void take_trouble(const client::PollResult::Trouble& trouble) {
-    using Kind = client::PollResult::Trouble::Kind;
-    const bool damage = trouble.kind == Kind::corrupt || trouble.kind == Kind::reset;
-    const Place place{trouble.topic, trouble.partition};
+  void take_trouble(const client::FetchProblem& trouble) {
+    using Kind = client::FetchProblem::Kind;
+    const bool damage = trouble.kind == Kind::corrupt || trouble.kind == Kind::reset || trouble.kind == Kind::truncated;
+    const Place place{trouble.partition.topic, trouble.partition.index};
     // Who names no epoch may ask a leader that was replaced long ago, and has less than this reader has read.
     if (trouble.kind == Kind::reset && !names_leader_epoch_) {
       memories_[place].next = no_offset;
@@ -116,8 +116,8 @@ class TailReader : public io::sim::Program {
     }
     const bool rotten = workload_->rotten.contains(place);
     if (!damage || (rotten && trouble.kind == Kind::corrupt)) return;
-    workload_->history->violation(Checker::acked, fmt::format("{}-{}: a reader was told {}", trouble.topic,
-                                                              trouble.partition, api::error_name(trouble.code)));
+    workload_->history->violation(Checker::acked, fmt::format("{}-{}: a reader was told {}", place.topic,
+                                                              place.partition, api::error_name(trouble.error.code)));
   }
 
   io::sim::SimReactor* reactor_;
@@ -125,7 +125,7 @@ class TailReader : public io::sim::Program {
   bool is_near_;
   bool names_leader_epoch_;
   client::Cluster cluster_;
-  client::Consumer consumer_;
+  client::Fetcher consumer_;
   std::map<Place, ReaderMemory> memories_;
   io::TaskGroup tasks_;
 };
@@ -156,7 +156,7 @@ class Seeker : public io::sim::Program {
 
   io::Task<void> look(Place place, Offset offset) {
     consumer_.assign(place.topic, place.partition, offset);
-    const client::PollResult result = co_await consumer_.poll();
+    const client::FetchResult result = co_await consumer_.poll();
     consumer_.unassign(place.topic, place.partition);
     Offset next = offset;
     std::int64_t timestamp = -1;
@@ -181,7 +181,7 @@ class Seeker : public io::sim::Program {
   Workload* workload_;
   Random random_;
   client::Cluster cluster_;
-  client::Consumer consumer_;
+  client::Fetcher consumer_;
   io::TaskGroup tasks_;
 };
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

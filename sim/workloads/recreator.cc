@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/admin/configs.h"
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "workloads/admin_client.h"
 #include "workloads/reading.h"
@@ -171,13 +171,13 @@ class Recreator : public io::sim::Program {
   // True when it was read to the end that it had, or when the topic is another one meanwhile.
   io::Task<bool> read_partition(Name& name, TopicSight sight, std::int32_t partition) {
     const std::map<Offset, std::uint64_t> expected = name.lives[sight.id].acked[static_cast<std::size_t>(partition)];
-    client::Consumer consumer(client_.cluster(), {.wait_ms_max = 50});
+    client::Fetcher consumer(client_.cluster(), {.wait_ms_max = 50});
     const auto end = co_await consumer.offset_for(name.text, partition, client::latest_timestamp);
     if (!end.has_value()) co_return false;
     consumer.assign(name.text, partition, 0);
     std::map<Offset, std::string> found;
     for (int idle = 0; consumer.position(name.text, partition) < *end && idle < idle_polls_max;) {
-      const client::PollResult result = co_await consumer.poll();
+      const client::FetchResult result = co_await consumer.poll();
       for (const auto& fetched : result.fetched) {
         for (ReadRecord& record : records_of(client_.workload(), fetched))
           found[record.offset] = std::move(record.value);

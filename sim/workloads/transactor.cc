@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/consumer/consumer.h"
 #include "client/consumer/fetched_records.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "link/call.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
@@ -412,8 +412,8 @@ class Transactor : public io::sim::Program {
 
   // Where committed readers have come to the end of the log; nothing: not yet, or nobody says it.
   io::Task<std::optional<Offset>> stable_end(Place place) {
-    client::Consumer committed(client_.cluster(), {.isolation = client::Isolation::read_committed});
-    client::Consumer uncommitted(client_.cluster(), {.isolation = client::Isolation::read_uncommitted});
+    client::Fetcher committed(client_.cluster(), {.isolation = client::Isolation::read_committed});
+    client::Fetcher uncommitted(client_.cluster(), {.isolation = client::Isolation::read_uncommitted});
     const auto stable = co_await committed.offset_for(place.topic, place.partition, client::latest_timestamp);
     const auto end = co_await uncommitted.offset_for(place.topic, place.partition, client::latest_timestamp);
     if (!stable.has_value() || !end.has_value()) client_.cluster().forget_topic(place.topic);
@@ -422,12 +422,12 @@ class Transactor : public io::sim::Program {
   }
 
   io::Task<bool> read_all(Place place, Offset end, Atomic::Records& records) {
-    client::Consumer consumer(client_.cluster(), {.wait_ms_max = 50, .isolation = client::Isolation::read_committed});
+    client::Fetcher consumer(client_.cluster(), {.wait_ms_max = 50, .isolation = client::Isolation::read_committed});
     consumer.assign(place.topic, place.partition, 0);
     auto& found = records[place];
     found.clear();
     for (int idle = 0; consumer.position(place.topic, place.partition) < end && idle < idle_polls_max;) {
-      const client::PollResult result = co_await consumer.poll();
+      const client::FetchResult result = co_await consumer.poll();
       for (const auto& fetched : result.fetched) {
         client::FetchedRecords reader(fetched, &client_.workload().shelf);
         for (;;) {

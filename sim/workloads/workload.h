@@ -15,7 +15,7 @@
 #include "checkers/registers.h"
 #include "checkers/rising.h"
 #include "client/cluster/cluster.h"
-#include "client/consumer/group_member.h"
+#include "client/consumer/group_coordinator.h"
 #include "foundation/compress/context_shelf.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"
@@ -23,8 +23,9 @@
 namespace highwater::sim {
 
 struct GroupKind {
-  std::string name;                                       // of the group
-  std::vector<client::GroupOptions::Protocol> protocols;  // each life of a member takes one of them
+  enum class Protocol : std::uint8_t { range, cooperative, consumer };
+  std::string name;                 // of the group
+  std::vector<Protocol> protocols;  // each life of a member takes one of them
 };
 
 // The groups of a cluster and what their members have in common.
@@ -38,6 +39,14 @@ struct Groups {
 // The register of what a group has committed for a partition.
 std::string committed_key(const std::string& group, const client::GroupPartition& partition);
 std::string committed_value(Offset offset, const std::string& metadata);
+
+// What the copiers of a cluster and their verifier share.
+struct Copying {
+  std::uint64_t copiers = 0;
+  std::string assignor;  // empty: the coordinator assigns
+  bool has_topic = false;
+  bool verified = false;  // everything was copied
+};
 
 // Shared by the clients of one cluster and by the run that watches them; outlives the world.
 struct Workload {
@@ -69,6 +78,7 @@ struct Workload {
   compress::ContextShelf shelf;  // for records that clients read
   Instant healed;                // when the last fault ended; zero before
   Groups groups;
+  Copying copying;
 };
 
 client::ClusterOptions cluster_options(const Workload& workload, Duration request_timeout);
@@ -101,6 +111,10 @@ std::unique_ptr<io::sim::Program> make_mover(io::sim::Process& process, Workload
 std::unique_ptr<io::sim::Program> make_transactor(io::sim::Process& process, Workload& workload, Random random);
 // Follows what transactors write, as a reader of committed records.
 std::unique_ptr<io::sim::Program> make_committed_reader(io::sim::Process& process, Workload& workload, Random random);
+// Copies the writers' topics in transactions, as a member of a group; crashes and restarts.
+std::unique_ptr<io::sim::Program> make_copier(io::sim::Process& process, Workload& workload, Random random);
+// Checks that every record is copied exactly once.
+std::unique_ptr<io::sim::Program> make_copy_verifier(io::sim::Process& process, Workload& workload, Random random);
 // Joins a group, reads, commits, and leaves in one way or another; then it comes again.
 std::unique_ptr<io::sim::Program> make_member(io::sim::Process& process, Workload& workload, Random random);
 // Reads what groups have committed, and says when they are settled.

@@ -154,10 +154,10 @@ void Run::add_cluster(std::uint64_t index) {
   changes["highwater.tail.bytes"] = fmt::format("{}", draws_.between(8, 1024) << 10);
   changes["highwater.index.bytes"] = fmt::format("{}", draws_.between(4, 64) << 10);
   draw_more_settings(changes, index);
-  if (scenario_->members.high > 0) draw_group_settings(cluster, changes, index);
+  if (scenario_->members.high > 0 || scenario_->copiers.high > 0) draw_group_settings(cluster, changes, index);
   // By default the first check comes after ten minutes, when the run is over.
   if (changes.contains("offsets.retention.check.interval.ms")) cluster.workload.groups.history.expect_deletions();
-  if (scenario_->transactors.high > 0) {
+  if (scenario_->transactors.high > 0 || scenario_->copiers.high > 0) {
     changes["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "500";
     changes["transaction.state.log.num.partitions"] = "3";
   }
@@ -281,7 +281,7 @@ void Run::draw_group_settings(ClusterRun& cluster, configs::ConfigMap& changes, 
   changes["group.consumer.min.heartbeat.interval.ms"] = "100";
   changes["group.consumer.heartbeat.interval.ms"] = fmt::format("{}", session_ms / draws.between(3, 8));
   changes["offsets.topic.num.partitions"] = fmt::format("{}", draws.between(1, 5));
-  using Protocol = client::GroupOptions::Protocol;
+  using Protocol = GroupKind::Protocol;
   const Protocol classic = draws.below(2) == 0 ? Protocol::range : Protocol::cooperative;
   std::vector<GroupKind> kinds = {{"eager", {Protocol::range}},
                                   {"cooperative", {Protocol::cooperative}},
@@ -344,6 +344,10 @@ void Run::add_administration(ClusterRun& cluster, std::uint64_t index) {
   if (scenario_->electors.high > 0)
     add_kind(cluster, index, {"elector", scenario_->electors, make_elector}, draws, stream);
   if (scenario_->members.high > 0) add_groups(cluster, index);
+  if (scenario_->copiers.high > 0) {
+    add_kind(cluster, index, {"copier", scenario_->copiers, make_copier}, draws, stream);
+    add_kind(cluster, index, {"copy verifier", Range{1, 1}, make_copy_verifier}, draws, stream);
+  }
   if (scenario_->transactors.high == 0) return;
   Random transacting = world_.stream(io::sim::Purpose::workload, 9'000'000 + index);
   std::uint64_t own_stream = index * 1000 + 800;

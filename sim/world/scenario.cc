@@ -147,6 +147,7 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"keepers", &scenario.keepers},
            {"members", &scenario.members},
            {"transactors", &scenario.transactors},
+           {"copiers", &scenario.copiers},
            {"electors", &scenario.electors}}};
 }
 

@@ -97,6 +97,7 @@ struct Scenario {
   Range keepers;
   Range members;  // of consumer groups
   Range transactors;
+  Range copiers;
   Range electors;  // more than none: the first controller votes alone, and others join and leave
   Range log_dirs{1, 1};
   enum class Codecs : std::uint8_t { all, none } codecs = Codecs::all;  // of writers

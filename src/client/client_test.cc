@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
@@ -268,7 +268,7 @@ class FakeUser : public sim::Program {
   io::Task<void> read() {
     for (std::int32_t i = 0; i < partitions; ++i) consumer_.assign("t", i, i == 0 ? no_offset : 0);
     for (;;) {
-      const PollResult result = co_await consumer_.poll();
+      const FetchResult result = co_await consumer_.poll();
       for (const auto& fetched : result.fetched) {
         for (const ByteView bytes : fetched.batches) {
           records::RecordReader reader{records::BatchView(bytes)};
@@ -285,7 +285,7 @@ class FakeUser : public sim::Program {
   Seen* seen_;
   Cluster cluster_;
   Producer producer_;
-  Consumer consumer_;
+  Fetcher consumer_;
   io::TaskGroup tasks_;
 };
 
@@ -400,7 +400,7 @@ class Wanderer : public sim::Program {
  private:
   io::Task<void> read() {
     for (;;) {
-      const PollResult result = co_await consumer_.poll_any();
+      const FetchResult result = co_await consumer_.poll_any();
       for (const FetchedBatches& fetched : result.fetched) {
         if (fetched.batches.empty()) continue;
         CHECK_FALSE(paused_);
@@ -426,7 +426,7 @@ class Wanderer : public sim::Program {
   bool paused_ = false;
   Offset expected_ = 0;
   Cluster cluster_;
-  Consumer consumer_;
+  Fetcher consumer_;
   io::TaskGroup tasks_;
 };
 

@@ -16,7 +16,6 @@ Why why_of(const Properties& settings) {
   read_channel(reader, channel);
   read_producer(reader, producer);
   read_consumer(reader, consumer);
-  read_group(reader);
   REQUIRE(reader.wrong().has_value());
   CHECK(settings.contains(reader.wrong()->key));
   return reader.wrong()->why;
@@ -31,8 +30,8 @@ TEST_CASE("without settings a client is as Kafka's") {
   CHECK(producer.delivery_timeout == Duration::from_seconds(120));
   ConsumerOptions consumer;
   read_consumer(reader, consumer);
-  CHECK(consumer.reset == ConsumerOptions::Reset::latest);
-  CHECK_FALSE(read_group(reader).has_value());
+  CHECK(consumer.fetch.reset == FetchOptions::Reset::latest);
+  CHECK_FALSE(consumer.group.has_value());
   CHECK_FALSE(reader.wrong().has_value());
 }
 

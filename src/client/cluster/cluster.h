@@ -55,6 +55,7 @@ class Cluster {
   io::Reactor& reactor() { return *reactor_; }
   const ClusterOptions& options() const { return options_; }
   const std::map<NodeId, io::Address>& brokers() const { return brokers_; }
+  void set_auto_create(ClusterOptions::Creation creation) { options_.auto_create = creation; }
   NodeId controller() const { return controller_; }
   const std::string& cluster_id() const { return cluster_id_; }
 

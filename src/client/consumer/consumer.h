@@ -1,140 +1,196 @@
-// A consumer of assigned partitions: fetch sessions (KIP-227), long polls, offsets reset by ListOffsets, every batch
-// checked against its CRC, replicas nearby (KIP-392). Gives whole batches on, as they came. On one reactor; the cluster
-// must outlive it.
+// The consumer that the library, the tools and the simulator share: subscription, group membership, positions and
+// commits. Background tasks fetch ahead, send heartbeats and commit. Runs on one reactor; the cluster must outlive it.
+//
+//   consumer.subscribe({.topics = {"orders"}});
+//   while (running) {
+//     const ConsumerEvent event = co_await consumer.poll(sink, deadline);
+//     ...
+//   }
+//   co_await consumer.close();
+//
+// A group's assignment changes only within poll(). Kafka: KafkaConsumer.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "client/cluster/cluster.h"
-#include "client/consumer/list_offsets.h"
-#include "foundation/base/slice.h"
-#include "protocol/messages/fwd.h"
+#include "client/consumer/commit_queue.h"
+#include "client/consumer/fetch_buffer.h"
+#include "client/consumer/fetcher.h"
+#include "client/consumer/group_member.h"
+#include "foundation/regex/regex.h"
 
 namespace highwater::client {
 
 struct ConsumerOptions {
-  std::int32_t wait_ms_max = 500;
-  std::int32_t min_bytes = 1;
-  std::int32_t max_bytes = 50 << 20;
-  std::int32_t partition_bytes_max = 1 << 20;
-  Isolation isolation = Isolation::read_uncommitted;
-  enum class Reset : std::uint8_t { earliest, latest, none } reset = Reset::earliest;
-  Duration backoff = Duration::from_ms(100);
-  std::string rack;                // where this client is: brokers may name a replica in the same rack
-  bool names_leader_epoch = true;  // clients before Kafka 2.1 do not, and are never told that they ask an old leader
+  FetchOptions fetch;
+  std::optional<GroupOptions> group;  // without topics
+  bool auto_commit = true;            // only with a group
+  Duration auto_commit_interval = Duration::from_seconds(5);
+  Duration call_timeout = Duration::from_seconds(60);  // no retry of a call starts later
+  std::size_t poll_records_max = 500;
+  bool exclude_internal_topics = true;  // from patterns
+  // False forbids topic creation for all users of the cluster object, as does a subscription by pattern.
+  bool allow_auto_create = true;
 };
 
-// A transaction that was aborted: its records between here and its marker do not count.
-struct AbortedTransaction {
-  ProducerId producer = no_producer_id;
-  Offset first_offset = no_offset;
+// Either names, or a pattern that whole names must match.
+struct TopicSelection {
+  std::vector<std::string> topics;
+  std::optional<Regex> pattern;
 };
 
-// Whole batches of one partition in offset order, CRCs checked; the first may begin before the position asked for.
-// client/consumer/fetched_records.h gives what an application wants to see of them.
-struct FetchedBatches {
-  std::string topic;
-  std::int32_t partition = 0;
-  Offset position = 0;  // that was asked for
-  Offset high_watermark = no_offset;
-  Offset log_start = no_offset;
-  Slice frame;
-  std::vector<ByteView> batches;            // parts of the frame
-  std::vector<AbortedTransaction> aborted;  // by offset; only told to who reads committed records
-};
-
-struct PollResult {
-  std::vector<FetchedBatches> fetched;
-  // What the poll met on its way; positions are kept or reset and the next poll goes on.
-  struct Trouble {
-    std::string topic;
-    std::int32_t partition = 0;
-    enum class Kind : std::uint8_t { link, code, corrupt, reset } kind = Kind::code;
-    api::ErrorCode code = api::ErrorCode::none;
-    link::LinkError link = link::LinkError::disconnected;
+struct ConsumerEvent {
+  enum class Kind : std::uint8_t {
+    none,
+    assigned,  // before their first record
+    revoked,   // they stay assigned until the next poll, so their offsets can be committed
+    lost,      // they may have another owner already
+    error,     // retrying will not fix it
   };
-  std::vector<Trouble> troubles;
+  Kind kind = Kind::none;
+  GroupPartitions partitions;
+  ConsumerError error;
 };
 
-class Consumer {
+using PartitionOffsets = std::map<GroupPartition, Offset>;
+
+class Consumer final : private CommitQueue::Owner {
  public:
   Consumer(Cluster& cluster, ConsumerOptions options);
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
 
-  // Reads from `position` on; no_offset asks for the reset position first. Of a partition that is assigned already, it
-  // is a seek: nothing that was fetched before comes any more. Nothing is paused afterwards.
-  void assign(std::string topic, std::int32_t partition, Offset position);
-  void unassign(const std::string& topic, std::int32_t partition);
-  Offset position(const std::string& topic, std::int32_t partition) const;
-  // A paused partition keeps its position and is not fetched.
-  void pause(const std::string& topic, std::int32_t partition);
-  void resume(const std::string& topic, std::int32_t partition);
+  // Joins the group; without a group, reads all partitions of the topics. Call unsubscribe() before changing either
+  // the subscription or the assignment.
+  void subscribe(TopicSelection selection);
+  void assign(const GroupPartitions& partitions);
+  // Waits for pending commits, drops all partitions and leaves the group.
+  io::Task<ConsumerResult<void>> unsubscribe();
+  // auto_commit(), then unsubscribe().
+  io::Task<ConsumerResult<void>> close();
+  // Sends the subscription and the assignors' user data again.
+  void request_rebalance();
 
-  // One fetch from each broker that has assigned partitions; waits up to wait_ms_max for bytes, or backs off in
-  // trouble.
-  io::Task<PollResult> poll();
-  // The same without waiting for all: whatever has arrived first. Brokers that have nothing hold nobody up.
-  io::Task<PollResult> poll_any();
-  // The offset for a timestamp, or for latest_timestamp / earliest_timestamp.
-  io::Task<ClientResult<Offset>> offset_for(std::string topic, std::int32_t partition, std::int64_t timestamp);
+  // Delivers records or returns an event, never both. Also returns when only positions advanced, and at the deadline.
+  // Calling it marks the records and the event of the previous call as processed.
+  io::Task<ConsumerEvent> poll(RecordSink& sink, Instant deadline);
+  // The error that is being retried at the moment.
+  std::optional<ConsumerError> transient_error() const;
+
+  // The parts of poll(), for a caller on another thread. Only PollScope and buffer() may be used off the reactor.
+  class PollScope {
+   public:
+    explicit PollScope(Consumer& consumer);
+    ~PollScope() { ++*polls_; }
+    PollScope(const PollScope&) = delete;
+    PollScope& operator=(const PollScope&) = delete;
+
+   private:
+    std::atomic<std::uint64_t>* polls_;
+  };
+  FetchBuffer& buffer() { return buffer_; }
+  // `listener` is called whenever FetchBuffer::drain() may have something new.
+  void on_ready(std::move_only_function<void()> listener) { on_ready_ = std::move(listener); }
+  void resume_fetching() { fetcher_.wake(); }  // after Drained::made_room
+  io::Task<ConsumerEvent> take_event();        // after Drained::has_event
+  void acknowledge_event();
+
+  // These fail for a partition that is not assigned.
+  ConsumerResult<void> seek(const GroupPartition& partition, Offset offset);
+  ConsumerResult<void> pause(const GroupPartitions& partitions);
+  ConsumerResult<void> resume(const GroupPartitions& partitions);
+  // Waits until the position is known.
+  io::Task<ConsumerResult<Offset>> position(GroupPartition partition);
+  const GroupPartitions& paused() const { return paused_; }
+
+  // The commit proceeds whether or not the future is awaited.
+  io::Future<ConsumerResult<void>> commit(OffsetsToCommit offsets);
+  // With ConsumerOptions::auto_commit, commits everything delivered. Always waits for earlier commits.
+  io::Task<ConsumerResult<void>> auto_commit();
+  // For commits, also in transactions. A member that was expelled keeps its last identity until it has rejoined:
+  // coordinators do not fence a commit that names no member.
+  MemberIdentity identity() const override;
+  // Waits for offsets that are pending in transactions. Omits partitions without a committed offset.
+  io::Task<ConsumerResult<PartitionOffsets>> committed(GroupPartitions partitions);
+  // Omits partitions without a record that recent.
+  io::Task<ConsumerResult<PartitionOffsets>> offsets_for(GroupPartitions partitions, std::int64_t timestamp);
+  io::Task<ConsumerResult<std::int32_t>> partition_count(std::string topic);
 
  private:
-  using Key = std::pair<std::string, std::int32_t>;
-  struct Assigned {
-    Offset position = no_offset;
-    Offset asked_position = no_offset;  // of `asked_of`: its session knows it
-    NodeId asked_of = no_node;
-    bool paused = false;
-    NodeId replica = no_node;  // that the leader sent us to
-    Instant replica_until;
-  };
-  struct Session {
-    std::int32_t id = 0;
-    std::int32_t epoch = 0;
-    std::map<Key, Uuid> members;
-    std::shared_ptr<link::Channel> channel;  // a session is only used where it began
-  };
+  enum class Activity : std::uint8_t { membership, subscription, positions, fetch, commit };
 
-  // Resets positions, finds leaders, and has one fetch under way to each broker that has something for us.
-  io::Task<void> begin_fetches();
-  io::Task<void> pause_a_moment();
-  // After trouble the broker is left alone for a moment.
-  io::Task<void> fetch_from(NodeId node);
-  io::Task<void> exchange(NodeId node);
-  io::Task<void> reset_positions();
-  io::Task<void> find_leaders();
-  // The broker that the partition is read from; no_node while there is none, or nothing is to be read.
-  NodeId source_of(const Key& key, const Assigned& assigned) const;
-  void fill_request(messages::FetchRequest& request, NodeId node, Session& session);
-  using PartitionData = messages::fetch_response_parts::PartitionData;
-  void take_response(const messages::FetchResponse& response, const Session& session);
-  void take_partition(const Key& key, const PartitionData& data);
-  FetchedBatches take_batches(const Key& key, const PartitionData& data);
-  void trouble(const Key& key, api::ErrorCode code);
-  void trouble(const Key& key, link::LinkError error);
-  void meet(PollResult::Trouble trouble);
-  void forget_arrived(const Key& key);
+  Instant now() const { return reactor_->now(); }
+  io::Future<io::Done> back_off() { return reactor_->sleep_until(now() + options_.fetch.backoff); }
+  io::Task<void> fetch_loop();
+  void handle_problem(const FetchProblem& problem);
+  ConsumerResult<void> check_assigned(const GroupPartitions& partitions) const;
+  void add_partitions(const GroupPartitions& partitions);
+  void remove_partitions(const GroupPartitions& partitions);
+  void fetch_from(const GroupPartition& partition, FetchPosition position);
+  // Drops what is buffered and fetches it again.
+  void rewind(const GroupPartition& partition);
+  // A retriable error becomes the activity's transient error, any other an event.
+  void report(Activity activity, ErrorAction action, ConsumerError error);
+  // After any change to the buffer or the events.
+  void publish();
 
+  // consumer_subscription.cc
+  io::Task<void> subscription_loop(TopicSelection selection);
+  std::vector<std::string> matching_topics(const Regex& pattern);
+  // Returns whether all of them exist.
+  bool apply_topics(const std::vector<std::string>& topics);
+  io::Task<void> membership_loop();
+  void queue_rebalance(ConsumerEvent::Kind kind, GroupPartitions partitions);
+  io::Task<void> wait_for_application();
+  io::Task<void> leave_until_polled();
+  bool is_polled_in_time();
+
+  // consumer_offsets.cc
+  io::Task<void> position_loop();
+  void start_at(const GroupPartition& partition, const ClientResult<CommittedOffset>& committed);
+  io::Task<void> auto_commit_loop();
+  bool may_retry_commit(const GroupPartition& partition, const MemberIdentity& sent_as) const override;
+  void on_committed(const GroupPartition& partition, Offset offset) override;
+
+  io::Reactor* reactor_;
   Cluster* cluster_;
   ConsumerOptions options_;
-  std::map<Key, Assigned> assigned_;
-  std::map<NodeId, Session> sessions_;
-  PollResult arrived_;
-  std::uint64_t troubles_met_ = 0;
-  std::set<NodeId> asked_;          // their answers are under way
-  io::Promise<io::Done> answered_;  // of poll()
-  Slice frame_;                     // of the answer that is being taken apart
-  NodeId answering_ = no_node;      // whose answer it is
-  bool metadata_wanted_ = false;
-  Instant next_question_;  // about leaders and offsets
-  io::TaskGroup fetches_;  // last: its frames use all of the above
+  ClusterOptions::Creation auto_create_;  // without a pattern
+  Fetcher fetcher_;
+  FetchBuffer buffer_;
+  GroupPartitions paused_;
+  GroupPartitions unpositioned_;  // waiting for their committed offsets
+  std::uint64_t assignment_version_ = 0;
+
+  std::deque<ConsumerEvent> rebalances_;
+  std::optional<ConsumerEvent> unacknowledged_;
+  std::deque<ConsumerError> errors_;
+  std::optional<ConsumerError> fatal_error_;  // returned by every poll until unsubscribe()
+  std::map<Activity, ConsumerError> transient_errors_;
+
+  std::unique_ptr<GroupMember> member_;
+  MemberIdentity last_identity_;
+  bool is_stepping_ = false;
+  std::atomic<std::uint64_t> polls_ = 0;  // odd during a poll
+  std::uint64_t polls_seen_ = 0;
+  Instant polled_at_;
+
+  // Null without a group. Not the member's connection, which a join may block for minutes.
+  std::unique_ptr<GroupCoordinator> coordinator_;
+  std::unique_ptr<CommitQueue> commits_;
+  std::move_only_function<void()> on_ready_;
+  Notifier ready_;    // records, positions or events arrived
+  Notifier changed_;  // the assignment or the subscription changed, or an event was acknowledged
+  std::unique_ptr<io::TaskGroup> subscription_;  // last: their frames use all of the above
+  io::TaskGroup tasks_;
 };
 
 }  // namespace highwater::client

@@ -1,14 +1,16 @@
 // Reads the settings of a consumer, for the library and the tools. Kafka: ConsumerConfig.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "client/cluster/settings.h"
 #include "client/consumer/consumer.h"
-#include "client/consumer/group_member.h"
 
 namespace highwater::client {
 
-void read_consumer(SettingReader& reader, ConsumerOptions& consumer);
-// Nothing without group.id. The topics are the caller's.
-std::optional<GroupOptions> read_group(SettingReader& reader);
+// There is a group if group.id is set. partition.assignment.strategy may name the `custom` assignors; if it is not set
+// and there are any, they replace the default. Returns warnings about values that have no effect.
+std::vector<std::string> read_consumer(SettingReader& reader, ConsumerOptions& consumer, const Assignors& custom = {});
 
 }  // namespace highwater::client

@@ -5,12 +5,44 @@
 #include <cstddef>
 #include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
-#include "client/consumer/consumer.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/slice.h"
 #include "foundation/compress/context_shelf.h"
 #include "protocol/records/record_reader.h"
 
 namespace highwater::client {
+
+struct FetchPosition {
+  Offset offset = no_offset;  // of the next record
+  Epoch epoch = no_epoch;     // the leader epoch of the record before it, if known
+
+  bool operator==(const FetchPosition&) const = default;
+};
+
+inline FetchPosition position_after(records::BatchView batch) {
+  return {batch.last_offset() + 1, batch.leader_epoch()};
+}
+
+// The producer's records from `first_offset` to its next abort marker do not count.
+struct AbortedTransaction {
+  ProducerId producer = no_producer_id;
+  Offset first_offset = no_offset;
+};
+
+// Whole batches of one partition in offset order. The first may begin before the position.
+struct FetchedBatches {
+  std::string topic;
+  std::int32_t partition = 0;
+  Offset position = 0;  // the fetch offset
+  Offset high_watermark = no_offset;
+  Offset log_start = no_offset;
+  Slice frame;
+  std::vector<ByteView> batches;            // parts of the frame
+  std::vector<AbortedTransaction> aborted;  // by offset; only with Isolation::read_committed
+};
 
 struct FetchedRecord {
   records::Record record;    // its views live until the following call

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
-#include <tuple>
+#include <utility>
 
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
@@ -54,81 +54,6 @@ GroupPartitions from_topics(const std::vector<Listed>& topics) {
   return partitions;
 }
 
-bool subscribes(const Subscriber& subscriber, const std::string& topic) {
-  return std::ranges::find(subscriber.subscription.topics, topic) != subscriber.subscription.topics.end();
-}
-
-GroupAssignment nothing_for(const std::vector<Subscriber>& subscribers) {
-  GroupAssignment assignment;
-  for (const Subscriber& each : subscribers) assignment[each.member_id];
-  return assignment;
-}
-
-// Who owns what, by the members' own words. Of two that claim a partition the one of the later generation is right.
-std::map<GroupPartition, const Subscriber*> owners_of(const std::vector<Subscriber>& subscribers) {
-  std::map<GroupPartition, const Subscriber*> owners;
-  for (const Subscriber& each : subscribers) {
-    for (const GroupPartition& partition : each.subscription.owned) {
-      const Subscriber*& owner = owners[partition];
-      if (owner == nullptr || owner->subscription.generation < each.subscription.generation) owner = &each;
-    }
-  }
-  return owners;
-}
-
-// Gives each partition to the subscriber that has the fewest, its owner first among equals; then moves single ones
-// until nobody has two more than another that could take one.
-class StickyBalance {
- public:
-  explicit StickyBalance(const std::vector<Subscriber>& subscribers)
-      : subscribers_(&subscribers), assignment_(nothing_for(subscribers)) {}
-
-  void keep(const GroupPartition& partition, const Subscriber& owner) {
-    assignment_[owner.member_id].insert(partition);
-  }
-
-  void give(const GroupPartition& partition) {
-    const Subscriber* const taker = poorest(partition.topic);
-    if (taker != nullptr) assignment_[taker->member_id].insert(partition);
-  }
-
-  void level() {
-    for (bool moved = true; moved;) {
-      moved = false;
-      for (const Subscriber& rich : *subscribers_) moved = give_one_away(rich) || moved;
-    }
-  }
-
-  GroupAssignment take() { return std::move(assignment_); }
-
- private:
-  const Subscriber* poorest(const std::string& topic) const {
-    const Subscriber* found = nullptr;
-    for (const Subscriber& each : *subscribers_) {
-      if (!subscribes(each, topic)) continue;
-      if (found == nullptr || count(each) < count(*found)) found = &each;
-    }
-    return found;
-  }
-
-  std::size_t count(const Subscriber& subscriber) const { return assignment_.at(subscriber.member_id).size(); }
-
-  bool give_one_away(const Subscriber& rich) {
-    GroupPartitions& own = assignment_[rich.member_id];
-    for (const GroupPartition& partition : own) {
-      const Subscriber* const taker = poorest(partition.topic);
-      if (taker == nullptr || count(*taker) + 1 >= own.size()) continue;
-      assignment_[taker->member_id].insert(partition);
-      own.erase(partition);
-      return true;
-    }
-    return false;
-  }
-
-  const std::vector<Subscriber>* subscribers_;
-  GroupAssignment assignment_;
-};
-
 }  // namespace
 
 GroupPartitions difference(const GroupPartitions& from, const GroupPartitions& without) {
@@ -137,55 +62,19 @@ GroupPartitions difference(const GroupPartitions& from, const GroupPartitions& w
   return left;
 }
 
-GroupAssignment assign_ranges(const std::vector<Subscriber>& subscribers, const PartitionCounts& counts) {
-  GroupAssignment assignment = nothing_for(subscribers);
-  for (const auto& [topic, count] : counts) {
-    std::vector<const Subscriber*> takers;
-    for (const Subscriber& each : subscribers) {
-      if (subscribes(each, topic)) takers.push_back(&each);
-    }
-    if (takers.empty()) continue;
-    // Static members first: their places do not depend on the ids that coordinators give.
-    std::ranges::sort(takers, {}, [](const Subscriber* each) {
-      return std::tuple(!each->instance_id.has_value(), each->instance_id.value_or(each->member_id));
-    });
-    const auto shares = static_cast<std::int32_t>(takers.size());
-    std::int32_t next = 0;
-    for (std::int32_t i = 0; i < shares; ++i) {
-      const std::int32_t share = count / shares + (i < count % shares ? 1 : 0);
-      for (const std::int32_t end = next + share; next < end; ++next) {
-        assignment[takers[static_cast<std::size_t>(i)]->member_id].insert({topic, next});
-      }
-    }
-  }
-  return assignment;
-}
+std::string to_text(const GroupPartition& partition) { return partition.topic + '-' + std::to_string(partition.index); }
 
-GroupAssignment assign_cooperatively(const std::vector<Subscriber>& subscribers, const PartitionCounts& counts) {
-  const auto owners = owners_of(subscribers);
-  StickyBalance balance(subscribers);
-  std::vector<GroupPartition> free;
-  for (const auto& [topic, count] : counts) {
-    for (std::int32_t index = 0; index < count; ++index) {
-      const GroupPartition partition{topic, index};
-      const auto owner = owners.find(partition);
-      if (owner != owners.end() && subscribes(*owner->second, topic)) {
-        balance.keep(partition, *owner->second);
-      } else {
-        free.push_back(partition);
-      }
+std::map<std::string, std::vector<std::size_t>> subscribers_by_topic(const std::vector<Subscriber>& subscribers,
+                                                                     const PartitionCounts& counts) {
+  std::map<std::string, std::vector<std::size_t>> topics;
+  for (std::size_t member = 0; member < subscribers.size(); ++member) {
+    for (const std::string& topic : subscribers[member].subscription.topics) {
+      if (!counts.contains(topic)) continue;
+      std::vector<std::size_t>& members = topics[topic];
+      if (members.empty() || members.back() != member) members.push_back(member);
     }
   }
-  for (const GroupPartition& partition : free) balance.give(partition);
-  balance.level();
-  GroupAssignment assignment = balance.take();
-  for (auto& [member, partitions] : assignment) {
-    std::erase_if(partitions, [&](const GroupPartition& partition) {
-      const auto owner = owners.find(partition);
-      return owner != owners.end() && owner->second->member_id != member;
-    });
-  }
-  return assignment;
+  return topics;
 }
 
 wire::Blob encode_subscription(const Subscription& subscription) {
@@ -194,6 +83,8 @@ wire::Blob encode_subscription(const Subscription& subscription) {
   std::ranges::sort(message.topics);
   message.owned_partitions = by_topic<ConsumerProtocolSubscription::TopicPartition>(subscription.owned);
   message.generation_id = subscription.generation;
+  if (subscription.user_data) message.user_data = wire::Blob(as_bytes(*subscription.user_data));
+  if (!subscription.rack.empty()) message.rack_id = wire::Text(subscription.rack);
   return encode_versioned(message);
 }
 
@@ -203,21 +94,32 @@ std::optional<Subscription> decode_subscription(ByteView bytes) {
   Subscription subscription{
       .topics = {}, .owned = from_topics(message->owned_partitions), .generation = message->generation_id};
   for (const wire::Text& topic : message->topics) subscription.topics.push_back(topic.str());
+  if (message->user_data) subscription.user_data = as_text(message->user_data->view());
+  if (message->rack_id) subscription.rack = message->rack_id->str();
   return subscription;
 }
 
-wire::Blob encode_assignment(const GroupPartitions& partitions) {
+wire::Blob encode_assignment(const MemberAssignment& assignment) {
   ConsumerProtocolAssignment message;
-  message.assigned_partitions = by_topic<ConsumerProtocolAssignment::TopicPartition>(partitions);
+  message.assigned_partitions = by_topic<ConsumerProtocolAssignment::TopicPartition>(assignment.partitions);
+  if (assignment.user_data) message.user_data = wire::Blob(as_bytes(*assignment.user_data));
   return encode_versioned(message);
 }
 
-std::optional<GroupPartitions> decode_assignment(ByteView bytes) {
-  // Whoever has nothing to do may be sent no bytes at all.
-  if (bytes.empty()) return GroupPartitions();
+std::optional<MemberAssignment> decode_member_assignment(ByteView bytes) {
+  // A member without partitions may be sent no bytes at all.
+  if (bytes.empty()) return MemberAssignment();
   const auto message = decode_versioned<ConsumerProtocolAssignment>(bytes);
-  if (!message.has_value()) return std::nullopt;
-  return from_topics(message->assigned_partitions);
+  if (!message) return std::nullopt;
+  MemberAssignment assignment{.partitions = from_topics(message->assigned_partitions)};
+  if (message->user_data) assignment.user_data = as_text(message->user_data->view());
+  return assignment;
+}
+
+std::optional<GroupPartitions> decode_assignment(ByteView bytes) {
+  std::optional<MemberAssignment> assignment = decode_member_assignment(bytes);
+  if (!assignment) return std::nullopt;
+  return std::move(assignment->partitions);
 }
 
 }  // namespace highwater::client

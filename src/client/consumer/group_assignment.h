@@ -1,11 +1,11 @@
-// How members of a classic group share its partitions: what each member tells the leader, and what the leader assigns.
-// Pure. Kafka: ConsumerProtocol, RangeAssignor, CooperativeStickyAssignor.
+// The "consumer" protocol of classic groups: what members send to the leader, and what it assigns to them. Pure.
+// Kafka: ConsumerProtocol.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -16,12 +16,15 @@ namespace highwater::client {
 
 // Those of `from` that are not in `without`.
 GroupPartitions difference(const GroupPartitions& from, const GroupPartitions& without);
+// As "orders-0".
+std::string to_text(const GroupPartition& partition);
 
-// What a member says of itself when it joins.
 struct Subscription {
   std::vector<std::string> topics;
   GroupPartitions owned;
-  std::int32_t generation = -1;  // in which it was given them
+  std::int32_t generation = -1;  // in which `owned` was assigned
+  std::optional<std::string> user_data = {};
+  std::string rack = {};
 };
 
 struct Subscriber {
@@ -30,19 +33,23 @@ struct Subscriber {
   Subscription subscription;
 };
 
-using PartitionCounts = std::map<std::string, std::int32_t>;     // by topic; one that is missing does not exist
-using GroupAssignment = std::map<std::string, GroupPartitions>;  // by member id; every member has an entry
+struct MemberAssignment {
+  GroupPartitions partitions;
+  std::optional<std::string> user_data = {};
+};
 
-// Each subscriber gets a range of neighbouring partitions of every topic, in the order of instance ids and member ids.
-GroupAssignment assign_ranges(const std::vector<Subscriber>& subscribers, const PartitionCounts& counts);
-// Members keep what they own as far as the balance allows. A partition that changes hands is given to nobody yet: its
-// owner hears of that, gives it up and joins again, and the next assignment has it (KIP-429).
-GroupAssignment assign_cooperatively(const std::vector<Subscriber>& subscribers, const PartitionCounts& counts);
+using PartitionCounts = std::map<std::string, std::int32_t>;  // by topic
 
-// The same as members send it. Nothing when the bytes are something else.
+// For each subscribed topic in `counts`, ascending indexes into `subscribers`.
+std::map<std::string, std::vector<std::size_t>> subscribers_by_topic(const std::vector<Subscriber>& subscribers,
+                                                                     const PartitionCounts& counts);
+
+// The wire forms. Decoding returns nothing for malformed bytes.
 wire::Blob encode_subscription(const Subscription& subscription);
 std::optional<Subscription> decode_subscription(ByteView bytes);
-wire::Blob encode_assignment(const GroupPartitions& partitions);
+wire::Blob encode_assignment(const MemberAssignment& assignment);
+std::optional<MemberAssignment> decode_member_assignment(ByteView bytes);
+// Only the partitions.
 std::optional<GroupPartitions> decode_assignment(ByteView bytes);
 
 }  // namespace highwater::client

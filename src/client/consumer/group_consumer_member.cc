@@ -1,5 +1,7 @@
 #include "client/consumer/group_consumer_member.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -37,14 +39,16 @@ io::Task<GroupChange> ConsumerGroupMember::take_step() {
   request.member_id = identity_.member_id;
   request.member_epoch = identity_.generation;
   request.instance_id = text_of(identity_.instance_id);
-  if (tells_all_) {
+  if (std::exchange(resubscribed_, false)) send_full_ = true;
+  if (send_full_) {
+    if (!options_.remote_assignor.empty()) request.server_assignor = wire::Text(options_.remote_assignor);
     request.rebalance_timeout_ms = static_cast<std::int32_t>(options_.rebalance_timeout.ms());
     request.subscribed_topic_names.emplace();
     for (const std::string& topic : options_.topics) request.subscribed_topic_names->emplace_back(topic);
     if (!options_.rack.empty()) request.rack_id = wire::Text(options_.rack);
   }
   const GroupPartitions owned = owned_;
-  if (tells_all_ || owned != reported_) {
+  if (send_full_ || owned != reported_) {
     request.topic_partitions.emplace();
     for (const auto& [id, indexes] : assignment_) {
       const auto name = names_.find(id);
@@ -57,29 +61,28 @@ io::Task<GroupChange> ConsumerGroupMember::take_step() {
     }
   }
   const link::CallOptions call_options;
-  auto answer = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
-  if (!answer.has_value()) {
-    tells_all_ = true;
-    co_return trouble(answer.error());
-  }
-  const ErrorCode code = api::error_from_wire(answer->value.error_code);
-  if (code != ErrorCode::none) co_return refused(code);
-  tells_all_ = false;
+  auto response = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
+  if (!response.has_value()) co_return handle_error(response.error());
+  const ErrorCode code = api::error_from_wire(response->value.error_code);
+  if (code != ErrorCode::none)
+    co_return handle_error(ClientError::of(code), response->value.error_message.value_or("").view());
+  send_full_ = false;
   reported_ = owned;
-  identity_.generation = answer->value.member_epoch;
-  if (answer->value.heartbeat_interval_ms > 0) {
-    again_after(Duration::from_ms(answer->value.heartbeat_interval_ms));
+  identity_.generation = response->value.member_epoch;
+  if (response->value.heartbeat_interval_ms > 0) {
+    options_.heartbeat_interval = Duration::from_ms(response->value.heartbeat_interval_ms);
+    step_after(options_.heartbeat_interval);
   }
-  if (answer->value.assignment.has_value()) {
+  if (response->value.assignment.has_value()) {
     assignment_.clear();
-    for (const auto& topic : answer->value.assignment->topic_partitions) {
+    for (const auto& topic : response->value.assignment->topic_partitions) {
       assignment_[topic.topic_id] = topic.partitions;
     }
   }
   GroupPartitions assigned = co_await resolve_assignment();
   GroupChange change = own(std::move(assigned));
   // The coordinator waits for our word before it gives away what was revoked.
-  if (owned_ != reported_) again_after({});
+  if (owned_ != reported_) step_after({});
   co_return change;
 }
 
@@ -91,28 +94,26 @@ io::Task<void> ConsumerGroupMember::keep_alive() {
   request.member_epoch = identity_.generation;
   request.instance_id = text_of(identity_.instance_id);
   const link::CallOptions call_options;
-  auto answer = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
+  auto response = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
   // An assignment that came with it is told once more, to the next step.
-  tells_all_ = true;
-  if (answer.has_value() && answer->value.error_code == 0) identity_.generation = answer->value.member_epoch;
+  send_full_ = true;
+  if (response.has_value()) coordinator_.heard(api::error_from_wire(response->value.error_code));
+  if (response.has_value() && response->value.error_code == 0) identity_.generation = response->value.member_epoch;
 }
 
-GroupChange ConsumerGroupMember::refused(ErrorCode code) {
-  coordinator_.heard(code);
-  tells_all_ = true;
-  const bool fenced = code == ErrorCode::fenced_member_epoch || code == ErrorCode::unknown_member_id ||
-                      code == ErrorCode::fenced_instance_id;
-  if (!fenced) return trouble(ClientError::of(code));
-  identity_.generation = joining_epoch;
-  assignment_.clear();
-  reported_.clear();
-  GroupChange change = lose_all();
-  // Another process has our instance id now. Nothing can be done here.
-  if (code == ErrorCode::fenced_instance_id) {
-    change.trouble = ClientError::of(code);
-    again_after(options_.backoff);
+GroupChange ConsumerGroupMember::handle_error(const ClientError& error, std::string_view message) {
+  coordinator_.heard(error.code);
+  send_full_ = true;
+  const ErrorAction action = classify(api::ApiKey::consumer_group_heartbeat, error);
+  if (action == ErrorAction::rejoin || action == ErrorAction::fatal) {
+    identity_.generation = joining_epoch;
+    assignment_.clear();
+    reported_.clear();
   }
-  return change;
+  if (action == ErrorAction::rejoin) return lose_all();
+  std::string attempted = fmt::format("Sending a heartbeat to group '{}' with group.protocol=consumer", options_.group);
+  if (!message.empty()) attempted += fmt::format(" ({})", message);
+  return fail({action, ConsumerError::of(error, std::move(attempted))});
 }
 
 void ConsumerGroupMember::learn_names() {
@@ -148,12 +149,12 @@ io::Task<ClientResult<void>> ConsumerGroupMember::leave() {
   reported_.clear();
   assignment_.clear();
   identity_.generation = joining_epoch;
-  tells_all_ = true;
+  send_full_ = true;
   if (!was_joined) co_return ClientResult<void>{};
   const link::CallOptions call_options;
-  auto answer = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
-  if (!answer.has_value()) co_return std::unexpected(answer.error());
-  const ErrorCode code = api::error_from_wire(answer->value.error_code);
+  auto response = co_await coordinator_.ask<messages::ConsumerGroupHeartbeatResponse>(std::move(request), call_options);
+  if (!response.has_value()) co_return std::unexpected(response.error());
+  const ErrorCode code = api::error_from_wire(response->value.error_code);
   coordinator_.heard(code);
   if (code != ErrorCode::none) co_return std::unexpected(ClientError::of(code));
   co_return ClientResult<void>{};

@@ -1,5 +1,5 @@
-// A member that lets the coordinator assign (KIP-848): each heartbeat says what it owns, each answer what it shall own.
-// Kafka: ConsumerHeartbeatRequestManager, ConsumerMembershipManager.
+// A member that lets the coordinator assign (KIP-848): each heartbeat says what it owns, each response what it shall
+// own. Kafka: ConsumerHeartbeatRequestManager, ConsumerMembershipManager.
 #pragma once
 
 #include "client/consumer/group_member.h"
@@ -17,9 +17,8 @@ class ConsumerGroupMember final : public GroupMember {
 
  private:
   io::Task<GroupChange> take_step() override;
-  MemberIdentity reader() const override { return identity_; }
 
-  GroupChange refused(api::ErrorCode code);
+  GroupChange handle_error(const ClientError& error, std::string_view message = {});
   // The assignment with names; partitions of a topic that is not known yet are taken with a later step.
   io::Task<GroupPartitions> resolve_assignment();
   void learn_names();
@@ -27,7 +26,7 @@ class ConsumerGroupMember final : public GroupMember {
   std::map<Uuid, std::vector<std::int32_t>> assignment_;  // as last told
   std::map<Uuid, std::string> names_;
   GroupPartitions reported_;  // what the coordinator knows that we own
-  bool tells_all_ = true;     // the next heartbeat repeats everything, and is answered with everything
+  bool send_full_ = true;     // the next heartbeat repeats everything, and is answered with everything
 };
 
 }  // namespace highwater::client

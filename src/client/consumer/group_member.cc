@@ -13,33 +13,32 @@ GroupMember::GroupMember(Cluster& cluster, GroupOptions options)
 }
 
 io::Task<GroupChange> GroupMember::step() {
-  again_after(options_.heartbeat_interval);
+  step_after(options_.heartbeat_interval);
   GroupChange change = co_await take_step();
   co_return change;
 }
 
-io::Task<ClientResult<std::map<GroupPartition, api::ErrorCode>>> GroupMember::commit(
-    std::map<GroupPartition, OffsetToCommit> offsets) {
-  auto codes = co_await coordinator_.commit(identity_, std::move(offsets));
-  co_return codes;
+Instant GroupMember::next_step() const {
+  return resubscribed_ && next_step_ != Instant::never() ? Instant{} : next_step_;
 }
 
-io::Task<ClientResult<CommittedOffsets>> GroupMember::committed(GroupPartitions partitions) {
-  auto offsets = co_await coordinator_.committed(reader(), std::move(partitions));
-  co_return offsets;
+void GroupMember::subscribe(std::vector<std::string> topics) {
+  options_.topics = std::move(topics);
+  resubscribed_ = true;
 }
 
-void GroupMember::again_after(Duration pause) { next_step_ = cluster_->reactor().now() + pause; }
+void GroupMember::step_after(Duration pause) { next_step_ = cluster_->reactor().now() + pause; }
 
-GroupChange GroupMember::trouble(const ClientError& error) {
-  again_after(options_.backoff);
-  GroupChange change;
-  change.trouble = error;
+GroupChange GroupMember::fail(GroupError error) {
+  const bool is_fatal = error.action == ErrorAction::fatal;
+  GroupChange change = is_fatal ? lose_all() : GroupChange();
+  next_step_ = is_fatal ? Instant::never() : cluster_->reactor().now() + options_.backoff;
+  change.error = std::move(error);
   return change;
 }
 
 GroupChange GroupMember::lose_all() {
-  again_after({});
+  step_after({});
   GroupChange change;
   change.lost = std::exchange(owned_, {});
   return change;

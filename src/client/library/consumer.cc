@@ -1,31 +1,20 @@
+// The public consumer: client::Consumer on a thread of its own. Records are decoded on the thread that polls.
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <condition_variable>
 #include <mutex>
 #include <shared_mutex>
 #include <utility>
 
-#include "client/library/consumer_core.h"
+#include "client/library/consumer_types.h"
 #include "client/library/errors.h"
-#include "client/library/intake.h"
 #include "client/library/loop.h"
+#include "client/library/settings.h"
 #include "io/linux/clock.h"
 
 namespace highwater::kafka {
-namespace {
 
-constexpr std::size_t fetched_ahead_bytes = 4 << 20;
-
-Instant deadline_after(Milliseconds limit) {
-  constexpr std::int64_t longest = std::int64_t{1} << 40;
-  return io::read_monotonic() + Duration::from_ms(std::clamp<std::int64_t>(limit.count(), 0, longest));
-}
-
-}  // namespace
-
-struct RecordsMemory {
-  Intake::Taken taken;
-};
 Records::Records() = default;
 Records::Records(Records&&) noexcept = default;
 Records& Records::operator=(Records&&) noexcept = default;
@@ -34,203 +23,250 @@ Records::~Records() = default;
 class ConsumerBody {
  public:
   ConsumerBody(ConsumerSettings settings, std::unique_ptr<Loop> loop)
-      : settings_(std::move(settings)), intake_(settings_.poll_records, fetched_ahead_bytes), loop_(std::move(loop)) {
-    loop_->call([this] { core_ = std::make_unique<ConsumerCore>(loop_->reactor(), settings_, intake_); });
+      : settings_(std::move(settings)), loop_(std::move(loop)) {
+    loop_->call([this] {
+      core_ = std::make_unique<Core>(loop_->reactor(), settings_);
+      core_->consumer.on_ready([this] { signal(is_ready_); });
+    });
   }
   ~ConsumerBody() { [[maybe_unused]] const Result<void> closed = close(); }
   ConsumerBody(const ConsumerBody&) = delete;
   ConsumerBody& operator=(const ConsumerBody&) = delete;
 
-  Result<void> subscribe(const std::vector<std::string>& topics, OnRebalance listener);
+  // Calls `work(consumer)` on the loop. Returns false if the consumer is closed.
+  template <class Work>
+  bool call(Work work) {
+    const std::shared_lock lock(core_used_);
+    if (core_ != nullptr) loop_->call([&] { work(core_->consumer); });
+    return core_ != nullptr;
+  }
+  // The same for work that can fail.
+  template <class Work>
+  Result<void> attempt(Work work) {
+    client::ConsumerResult<void> result;
+    if (!call([&](client::Consumer& consumer) { result = work(consumer); })) return closed_error();
+    return to_program(result);
+  }
+  // Runs one of the consumer's tasks on the loop.
+  template <class T, class Start, class... Arguments>
+  Result<T> run(Start start, Arguments... arguments) {
+    const std::shared_lock lock(core_used_);
+    if (core_ == nullptr) return closed_error();
+    return to_program(loop_->wait(std::invoke(start, core_->consumer, std::move(arguments)...)));
+  }
+  // Reads from the thread-safe buffer without involving the loop.
+  template <class T, class... Arguments>
+  T read(T (client::FetchBuffer::*getter)(const Arguments&...) const, T if_closed, const Arguments&... arguments) {
+    const std::shared_lock lock(core_used_);
+    return core_ == nullptr ? if_closed : (core_->consumer.buffer().*getter)(arguments...);
+  }
+
+  Result<void> subscribe(client::TopicSelection selection, OnRebalance listener);
   Result<void> assign(const Partitions& partitions);
-  // Commits and gives back what is assigned.
-  Result<void> let_go();
+  Result<void> unsubscribe();
   Result<Records> poll(Milliseconds limit);
-  Result<void> seek(const Partition& partition, std::int64_t offset);
-  Result<std::int64_t> position(const Partition& partition);
-  Result<void> pause(const Partitions& partitions);
-  Result<void> resume(const Partitions& partitions);
-  Partitions paused();
+  void wakeup() { signal(is_woken_); }
+  Result<void> commit(client::OffsetsToCommit offsets);
+  Result<void> commit_async(client::OffsetsToCommit offsets, OnCommit done);
   Membership membership();
   Result<void> close();
-  Intake& intake() { return intake_; }
-
-  // Asks the loop; `question` is a member function of ConsumerCore that is a task.
-  template <class T, class... Parameters, class... Arguments>
-  Result<T> ask(io::Task<Result<T>> (ConsumerCore::*question)(Parameters...), Arguments&&... arguments) {
-    const std::shared_lock lock(core_used_);
-    if (core_ == nullptr) return error_of(Error::Kind::closed, "The consumer is closed");
-    return loop_->wait((core_.get()->*question)(std::forward<Arguments>(arguments)...));
-  }
 
  private:
-  // Does it there.
-  template <class Work>
-  Result<void> have_done(Work work) {
-    const std::shared_lock lock(core_used_);
-    if (core_ == nullptr) return error_of(Error::Kind::closed, "The consumer is closed");
-    loop_->call([&] { work(*core_); });
-    return {};
-  }
-  void ring() {
-    loop_->reactor().post([this] {
-      if (core_ != nullptr) core_->ring();
-    });
-  }
-  Result<void> check_assigned(const Partitions& partitions);
-  // The program hears of a change of its partitions; what it has done with is committed before they go.
-  void hear(const Change& change);
-  OnRebalance listener();
+  struct Core {
+    Core(io::Reactor& reactor, const ConsumerSettings& settings)
+        : cluster(reactor, settings.cluster), consumer(cluster, settings.consumer), async_commits(reactor.ready()) {}
+    client::Cluster cluster;
+    client::Consumer consumer;
+    io::TaskGroup async_commits;
+  };
+  struct FinishedCommit {
+    OnCommit done;
+    Offsets offsets;
+    Result<void> result;
+  };
+
+  static std::unexpected<Error> closed_error() { return error_of(Error::Kind::closed, "The consumer is closed"); }
+  static io::Task<client::ConsumerResult<void>> await_commit(client::Consumer& consumer,
+                                                             client::OffsetsToCommit offsets);
+  io::Task<void> finish_commit(client::OffsetsToCommit offsets, OnCommit done);
+  void run_commit_callbacks();
+  Result<void> handle_event();
+  void signal(bool& flag);
+  // Returns false at the deadline and after wakeup().
+  bool wait_until_ready(Instant deadline);
 
   ConsumerSettings settings_;
-  Intake intake_;
-  std::mutex polling_;  // held by the one poll()
-  std::mutex listener_used_;
+  std::mutex polling_;  // held by poll() and close()
+  std::mutex mutex_;    // guards the next five
+  std::condition_variable signalled_;
+  bool is_ready_ = false;
+  bool is_woken_ = false;
   OnRebalance listener_;
-  std::shared_mutex core_used_;         // shared by who asks it something, alone by who ends it
-  std::unique_ptr<ConsumerCore> core_;  // lives on the loop
-  std::unique_ptr<Loop> loop_;          // last: its thread uses all of the above
+  std::deque<FinishedCommit> finished_commits_;
+  std::shared_mutex core_used_;  // exclusive only to destroy it
+  std::unique_ptr<Core> core_;   // lives on the loop
+  std::unique_ptr<Loop> loop_;   // last: its thread uses all of the above
 };
 
-OnRebalance ConsumerBody::listener() {
-  const std::lock_guard lock(listener_used_);
-  return listener_;
+void ConsumerBody::signal(bool& flag) {
+  {
+    const std::lock_guard lock(mutex_);
+    flag = true;
+  }
+  signalled_.notify_one();
 }
 
-Result<void> ConsumerBody::subscribe(const std::vector<std::string>& topics, OnRebalance listener) {
-  if (!settings_.group)
+bool ConsumerBody::wait_until_ready(Instant deadline) {
+  const std::chrono::nanoseconds left((deadline - io::read_monotonic()).nanoseconds);
+  std::unique_lock lock(mutex_);
+  const bool in_time = left.count() > 0 && signalled_.wait_for(lock, left, [this] { return is_ready_ || is_woken_; });
+  is_ready_ = false;
+  return !std::exchange(is_woken_, false) && in_time;
+}
+
+Result<void> ConsumerBody::subscribe(client::TopicSelection selection, OnRebalance listener) {
+  if (!settings_.consumer.group)
     return error_of(Error::Kind::config, "subscribe() needs a group: set group.id, or use assign()");
-  if (topics.empty()) return error_of(Error::Kind::config, "subscribe() needs a topic");
-  if (const Result<void> gone = let_go(); !gone) return gone;
+  if (const Result<void> left = unsubscribe(); !left) return left;
   {
-    const std::lock_guard lock(listener_used_);
+    const std::lock_guard lock(mutex_);
     listener_ = std::move(listener);
   }
-  return have_done([&](ConsumerCore& core) { core.join(topics); });
+  if (!call([&](client::Consumer& consumer) { consumer.subscribe(std::move(selection)); })) return closed_error();
+  return {};
 }
 
 Result<void> ConsumerBody::assign(const Partitions& partitions) {
-  if (const Result<void> gone = let_go(); !gone) return gone;
-  return have_done([&](ConsumerCore& core) { core.read(partitions); });
+  if (const Result<void> left = unsubscribe(); !left) return left;
+  if (!call([&](client::Consumer& consumer) { consumer.assign(from_program(partitions)); })) return closed_error();
+  return {};
 }
 
-Result<void> ConsumerBody::let_go() {
-  const Partitions owned = intake_.assignment();
-  Result<void> outcome;
-  if (settings_.commits && !owned.empty()) outcome = ask(&ConsumerCore::commit, intake_.given());
-  const OnRebalance heard = listener();
-  if (!owned.empty() && heard.revoked) heard.revoked(owned);
-  const Result<void> left = ask(&ConsumerCore::leave);
-  return outcome ? left : outcome;
-}
-
-void ConsumerBody::hear(const Change& change) {
-  const OnRebalance heard = listener();
-  if (!change.revoked.empty() && settings_.commits) {
-    Offsets done = intake_.done();
-    std::erase_if(done, [&](const auto& one) { return !change.revoked.contains(one.first); });
-    if (!done.empty()) {
-      const Result<void> committed = ask(&ConsumerCore::commit, std::move(done));
-      if (!committed) intake_.set_trouble(committed.error());
-    }
-  }
-  if (!change.revoked.empty() && heard.revoked) heard.revoked(change.revoked);
-  if (!change.lost.empty() && heard.lost) heard.lost(change.lost);
-  if (!change.assigned.empty() && heard.assigned) heard.assigned(change.assigned);
+Result<void> ConsumerBody::unsubscribe() {
+  const Result<void> committed = run<void>(&client::Consumer::auto_commit);
+  std::unique_lock lock(mutex_);
+  const OnRebalance listener = std::exchange(listener_, {});
+  lock.unlock();
+  const Partitions owned = to_program(read(&client::FetchBuffer::assignment, {}));
+  if (!owned.empty() && listener.revoked) listener.revoked(owned);
+  const Result<void> left = run<void>(&client::Consumer::unsubscribe);
+  run_commit_callbacks();
+  return committed ? left : committed;
 }
 
 Result<Records> ConsumerBody::poll(Milliseconds limit) {
   const std::lock_guard lock(polling_);
-  if (intake_.is_closed()) return error_of(Error::Kind::closed, "The consumer is closed");
-  const Instant deadline = deadline_after(limit);
+  if (core_ == nullptr) return closed_error();
+  const Instant deadline = poll_deadline(limit);
+  const std::size_t records_max = settings_.consumer.poll_records_max;
   Records records;
   records.memory_ = std::make_unique<RecordsMemory>();
-  Intake::Taken& taken = records.memory_->taken;
-  taken.records.reserve(std::min<std::size_t>(settings_.poll_records, 1'000));
-  std::optional<Error> error;
-  intake_.begin_poll();
-  for (Intake::Ending ending = Intake::Ending::change; ending == Intake::Ending::change;) {
-    ending = intake_.poll(deadline, taken);
-    if (ending == Intake::Ending::error) error = intake_.error();
-    if (ending != Intake::Ending::change) continue;
-    hear(intake_.change());
-    intake_.change_heard();
-    ring();
+  records.memory_->records.reserve(std::min<std::size_t>(records_max, 1'000));
+  const client::Consumer::PollScope scope(core_->consumer);
+  for (;;) {
+    run_commit_callbacks();
+    const client::FetchBuffer::Drained drained = core_->consumer.buffer().drain(*records.memory_, records_max);
+    if (drained.made_room)
+      loop_->reactor().post([this] {
+        if (core_ != nullptr) core_->consumer.resume_fetching();
+      });
+    if (drained.records > 0) break;
+    if (drained.has_event) {
+      if (const Result<void> handled = handle_event(); !handled) return std::unexpected(handled.error());
+    } else if (!wait_until_ready(deadline)) {
+      break;
+    }
   }
-  intake_.end_poll();
-  if (intake_.owes_news()) ring();
-  if (error) return std::unexpected(std::move(*error));
-  records.records_ = std::move(taken.records);
+  records.records_ = std::move(records.memory_->records);
   return records;
 }
 
-Result<void> ConsumerBody::check_assigned(const Partitions& partitions) {
-  const Partitions assigned = intake_.assignment();
-  for (const Partition& partition : partitions)
-    if (!assigned.contains(partition))
-      return error_of(Error::Kind::config,
-                      fmt::format("{}-{} is not assigned to this consumer", partition.topic, partition.index));
+Result<void> ConsumerBody::handle_event() {
+  using Kind = client::ConsumerEvent::Kind;
+  const client::ConsumerEvent event = loop_->wait(core_->consumer.take_event());
+  if (event.kind == Kind::error) return std::unexpected(to_program(event.error));
+  std::unique_lock lock(mutex_);
+  const auto callback = event.kind == Kind::assigned  ? listener_.assigned
+                        : event.kind == Kind::revoked ? listener_.revoked
+                                                      : listener_.lost;
+  lock.unlock();
+  // Also if the callback throws.
+  const auto acknowledge = [this](client::Consumer* consumer) {
+    loop_->call([consumer] { consumer->acknowledge_event(); });
+  };
+  const std::unique_ptr<client::Consumer, decltype(acknowledge)> at_exit(&core_->consumer, acknowledge);
+  if (event.kind != Kind::none && callback) callback(to_program(event.partitions));
   return {};
 }
 
-Result<void> ConsumerBody::seek(const Partition& partition, std::int64_t offset) {
-  if (const Result<void> assigned = check_assigned({partition}); !assigned) return assigned;
-  if (offset < earliest) return error_of(Error::Kind::config, fmt::format("{} is no offset", offset));
-  if (offset < 0) return ask(&ConsumerCore::seek_to_end, partition, offset);
-  return have_done([&](ConsumerCore& core) { core.seek(partition, offset); });
+io::Task<client::ConsumerResult<void>> ConsumerBody::await_commit(client::Consumer& consumer,
+                                                                  client::OffsetsToCommit offsets) {
+  client::ConsumerResult<void> result = co_await consumer.commit(std::move(offsets));
+  co_return result;
 }
 
-Result<std::int64_t> ConsumerBody::position(const Partition& partition) {
-  if (const Result<void> assigned = check_assigned({partition}); !assigned) return std::unexpected(assigned.error());
-  if (const auto position = intake_.wait_for_position(partition, settings_.call_timeout)) return *position;
-  return error_of(Error::Kind::timed_out, fmt::format("{}-{} has no position after {} ms", partition.topic,
-                                                      partition.index, settings_.call_timeout.ms()));
+Result<void> ConsumerBody::commit(client::OffsetsToCommit offsets) {
+  const Result<void> result = run<void>(&await_commit, std::move(offsets));
+  run_commit_callbacks();
+  return result;
 }
 
-Result<void> ConsumerBody::pause(const Partitions& partitions) {
-  if (const Result<void> assigned = check_assigned(partitions); !assigned) return assigned;
-  return have_done([&](ConsumerCore& core) { core.pause(partitions); });
+Result<void> ConsumerBody::commit_async(client::OffsetsToCommit offsets, OnCommit done) {
+  if (!settings_.consumer.group) return error_of(Error::Kind::config, "commit_async() needs a group: set group.id");
+  if (!call([&](client::Consumer&) { core_->async_commits.spawn(finish_commit(std::move(offsets), std::move(done))); }))
+    return closed_error();
+  return {};
 }
 
-Result<void> ConsumerBody::resume(const Partitions& partitions) {
-  if (const Result<void> assigned = check_assigned(partitions); !assigned) return assigned;
-  return have_done([&](ConsumerCore& core) { core.resume(partitions); });
+io::Task<void> ConsumerBody::finish_commit(client::OffsetsToCommit offsets, OnCommit done) {
+  const client::ConsumerResult<void> result = co_await core_->consumer.commit(offsets);
+  if (!done) co_return;
+  FinishedCommit finished{.done = std::move(done), .result = to_program(result)};
+  for (const auto& [partition, offset] : offsets) finished.offsets.emplace(to_program(partition), offset.offset);
+  {
+    const std::lock_guard lock(mutex_);
+    finished_commits_.push_back(std::move(finished));
+  }
+  signal(is_ready_);
 }
 
-Partitions ConsumerBody::paused() {
-  Partitions paused;
-  [[maybe_unused]] const Result<void> asked = have_done([&](const ConsumerCore& core) { paused = core.paused(); });
-  return paused;
+void ConsumerBody::run_commit_callbacks() {
+  for (std::unique_lock lock(mutex_); !finished_commits_.empty(); lock.lock()) {
+    const FinishedCommit finished = std::move(finished_commits_.front());
+    finished_commits_.pop_front();
+    lock.unlock();
+    finished.done(finished.offsets, finished.result);
+  }
 }
 
 Membership ConsumerBody::membership() {
-  Membership membership;
-  [[maybe_unused]] const Result<void> asked =
-      have_done([&](const ConsumerCore& core) { membership = core.membership(); });
-  return membership;
+  client::MemberIdentity identity;
+  if (!settings_.consumer.group || !call([&](const client::Consumer& consumer) { identity = consumer.identity(); }))
+    return {};
+  return {settings_.consumer.group->group, identity.member_id, identity.generation, identity.instance_id.value_or("")};
 }
 
 Result<void> ConsumerBody::close() {
-  intake_.wake();
+  wakeup();
   const std::lock_guard lock(polling_);
-  if (intake_.is_closed()) return {};
-  const Result<void> gone = let_go();
-  intake_.close();
-  const std::lock_guard alone(core_used_);
+  if (core_ == nullptr) return {};
+  const Result<void> left = unsubscribe();
+  const std::lock_guard exclusive(core_used_);
   loop_->call([this] { core_.reset(); });
-  return gone;
+  return left;
 }
-
-// -- The door
-// ----------------------------------------------------------------------------------------------------------
 
 Consumer::Consumer(std::unique_ptr<ConsumerBody> body) : body_(std::move(body)) {}
 Consumer::Consumer(Consumer&&) noexcept = default;
 Consumer& Consumer::operator=(Consumer&&) noexcept = default;
 Consumer::~Consumer() = default;
 
-Result<Consumer> Consumer::open(const Config& config) {
-  Result<ConsumerSettings> settings = read_consumer_settings(config);
+Result<Consumer> Consumer::open(const Config& config) { return open_with_assignors(config, {}); }
+
+Result<Consumer> Consumer::open_with_assignors(const Config& config, const std::vector<Assignor>& assignors) {
+  const Result<client::Assignors> adapted = adapt_assignors(assignors);
+  if (!adapted) return std::unexpected(adapted.error());
+  Result<ConsumerSettings> settings = read_consumer_settings(config, *adapted);
   if (!settings) return std::unexpected(settings.error());
   Result<std::unique_ptr<Loop>> loop = Loop::start();
   if (!loop) return std::unexpected(loop.error());
@@ -238,30 +274,79 @@ Result<Consumer> Consumer::open(const Config& config) {
 }
 
 Result<void> Consumer::subscribe(const std::vector<std::string>& topics, OnRebalance listener) {
-  return body_->subscribe(topics, std::move(listener));
+  if (topics.empty()) return error_of(Error::Kind::config, "subscribe() needs a topic");
+  return body_->subscribe({.topics = topics}, std::move(listener));
 }
+
+Result<void> Consumer::subscribe_pattern(const std::string& pattern, OnRebalance listener) {
+  if (pattern.empty()) return error_of(Error::Kind::config, "subscribe_pattern() needs a pattern");
+  const auto regex = Regex::compile(pattern);
+  if (!regex)
+    return error_of(Error::Kind::config,
+                    fmt::format("'{}' is not a regular expression: {}", pattern, regex.error().text));
+  return body_->subscribe({.pattern = *regex}, std::move(listener));
+}
+
 Result<void> Consumer::assign(const Partitions& partitions) { return body_->assign(partitions); }
-Result<void> Consumer::unsubscribe() { return body_->let_go(); }
-Partitions Consumer::assignment() const { return body_->intake().assignment(); }
+Result<void> Consumer::unsubscribe() { return body_->unsubscribe(); }
+Partitions Consumer::assignment() const { return to_program(body_->read(&client::FetchBuffer::assignment, {})); }
+void Consumer::request_rebalance() {
+  body_->call([](client::Consumer& consumer) { consumer.request_rebalance(); });
+}
 Result<Records> Consumer::poll(Milliseconds limit) { return body_->poll(limit); }
-void Consumer::wakeup() { body_->intake().wake(); }
-std::optional<Error> Consumer::trouble() const { return body_->intake().trouble(); }
-Result<void> Consumer::commit() { return commit(body_->intake().given()); }
-Result<void> Consumer::commit(const Offsets& offsets) { return body_->ask(&ConsumerCore::commit, offsets); }
+void Consumer::wakeup() { body_->wakeup(); }
+
+std::optional<Error> Consumer::trouble() const {
+  std::optional<client::ConsumerError> error;
+  body_->call([&](const client::Consumer& consumer) { error = consumer.transient_error(); });
+  return error ? std::optional(to_program(*error)) : std::nullopt;
+}
+
+Result<void> Consumer::commit() { return body_->commit(body_->read(&client::FetchBuffer::positions, {})); }
+Result<void> Consumer::commit(const Offsets& offsets) { return body_->commit(offsets_to_commit(offsets)); }
+Result<void> Consumer::commit_async(OnCommit done) {
+  return body_->commit_async(body_->read(&client::FetchBuffer::positions, {}), std::move(done));
+}
+Result<void> Consumer::commit_async(const Offsets& offsets, OnCommit done) {
+  return body_->commit_async(offsets_to_commit(offsets), std::move(done));
+}
 Membership Consumer::membership() const { return body_->membership(); }
 Result<Offsets> Consumer::committed(const Partitions& partitions) {
-  return body_->ask(&ConsumerCore::committed, partitions);
+  return body_->run<Offsets>(&client::Consumer::committed, from_program(partitions));
 }
-Result<std::int64_t> Consumer::position(const Partition& partition) { return body_->position(partition); }
-Result<void> Consumer::seek(const Partition& partition, std::int64_t offset) { return body_->seek(partition, offset); }
-Result<void> Consumer::pause(const Partitions& partitions) { return body_->pause(partitions); }
-Result<void> Consumer::resume(const Partitions& partitions) { return body_->resume(partitions); }
-Partitions Consumer::paused() const { return body_->paused(); }
+
+Result<std::int64_t> Consumer::position(const Partition& partition) {
+  const auto known = body_->read(&client::FetchBuffer::position, {no_offset}, from_program(partition));
+  if (known && *known != no_offset) return *known;
+  return body_->run<std::int64_t>(&client::Consumer::position, from_program(partition));
+}
+
+Result<void> Consumer::seek(const Partition& partition, std::int64_t offset) {
+  if ((offset == earliest || offset == latest) &&
+      body_->read(&client::FetchBuffer::contains, false, from_program(partition))) {
+    const Result<Offsets> end = offsets_for({partition}, offset);
+    if (!end) return std::unexpected(end.error());
+    if (end->contains(partition)) offset = end->at(partition);
+  }
+  return body_->attempt([&](client::Consumer& consumer) { return consumer.seek(from_program(partition), offset); });
+}
+
+Result<void> Consumer::pause(const Partitions& partitions) {
+  return body_->attempt([&](client::Consumer& consumer) { return consumer.pause(from_program(partitions)); });
+}
+Result<void> Consumer::resume(const Partitions& partitions) {
+  return body_->attempt([&](client::Consumer& consumer) { return consumer.resume(from_program(partitions)); });
+}
+Partitions Consumer::paused() const {
+  Partitions partitions;
+  body_->call([&](const client::Consumer& consumer) { partitions = to_program(consumer.paused()); });
+  return partitions;
+}
 Result<Offsets> Consumer::offsets_for(const Partitions& partitions, std::int64_t timestamp) {
-  return body_->ask(&ConsumerCore::offsets_for, partitions, timestamp);
+  return body_->run<Offsets>(&client::Consumer::offsets_for, from_program(partitions), timestamp);
 }
 Result<std::int32_t> Consumer::partition_count(const std::string& topic) {
-  return body_->ask(&ConsumerCore::count_partitions, topic);
+  return body_->run<std::int32_t>(&client::Consumer::partition_count, topic);
 }
 Result<void> Consumer::close() { return body_->close(); }
 

@@ -106,18 +106,11 @@ Result<ProducerSettings> read_producer_settings(const Config& config) {
   return settings;
 }
 
-Result<ConsumerSettings> read_consumer_settings(const Config& config) {
+Result<ConsumerSettings> read_consumer_settings(const Config& config, const client::Assignors& assignors) {
   Reader reader(config);
   ConsumerSettings settings{.cluster = read_cluster(reader)};
-  if (!reader.flag("allow.auto.create.topics", "true"))
-    settings.cluster.auto_create = client::ClusterOptions::Creation::forbidden;
-  client::read_consumer(reader, settings.consumer);
-  settings.commit_interval = reader.milliseconds("auto.commit.interval.ms", 5'000);
-  settings.poll_interval_max = reader.milliseconds("max.poll.interval.ms", 300'000);
-  settings.call_timeout = reader.milliseconds("default.api.timeout.ms", 60'000);
-  settings.poll_records = static_cast<std::size_t>(reader.int32("max.poll.records", 500, 1));
-  settings.group = client::read_group(reader);
-  settings.commits = reader.flag("enable.auto.commit", settings.group ? "true" : "false");
+  for (const std::string& warning : client::read_consumer(reader, settings.consumer, assignors))
+    std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }

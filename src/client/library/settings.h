@@ -24,14 +24,8 @@ Result<ProducerSettings> read_producer_settings(const Config& config);
 struct ConsumerSettings {
   client::ClusterOptions cluster;
   client::ConsumerOptions consumer;
-  std::optional<client::GroupOptions> group;  // without its topics
-  bool commits = true;
-  Duration commit_interval;
-  Duration poll_interval_max;
-  Duration call_timeout;
-  std::size_t poll_records = 500;
 };
-Result<ConsumerSettings> read_consumer_settings(const Config& config);
+Result<ConsumerSettings> read_consumer_settings(const Config& config, const client::Assignors& assignors);
 
 struct AdminSettings {
   client::ClusterOptions cluster;

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <array>
@@ -6,17 +7,15 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "client/consumer/fetched_records.h"
 #include "foundation/base/whole_number.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/progress.h"
 #include "tools/cli/target.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
-#include "tools/questions/offsets.h"
-#include "tools/traffic/consumer_settings.h"
-#include "tools/traffic/inbox.h"
+#include "tools/questions/catalog.h"
 #include "tools/traffic/interruption.h"
+#include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {
@@ -41,61 +40,107 @@ constexpr ProgramRule program{
 std::string text_of(ByteView bytes) { return {reinterpret_cast<const char*>(bytes.data()), bytes.size()}; }
 Json json_of(const records::Nullable& value) { return value.present ? Json(text_of(value.bytes)) : Json(); }
 
+// With --end: how long a partition may be without a leader before it is left out. Elections take less.
+constexpr Duration leaderless_max = Duration::from_seconds(3);
+
 struct Plan {
-  InboxOptions inbox;
+  client::ConsumerOptions consumer;
+  client::TopicSelection topics;
   std::optional<std::string> separator;
   std::optional<std::int64_t> count;
-  std::optional<Offsets> ends;  // where to stop
+  bool stops_at_end = false;
+  client::GroupPartitions partitions;  // whose end has yet to be found
   Output output = Output::table;
 };
 
-class Reader {
+class Reader final : private client::RecordSink {
  public:
   Reader(Session& session, Plan plan)
-      : plan_(std::move(plan)),
+      : cluster_(&session.cluster()),
+        plan_(std::move(plan)),
         progress_(session.reactor(), "read", STDOUT_FILENO),
-        inbox_(session, std::move(plan_.inbox)) {}
+        consumer_(session, plan_.consumer) {}
 
-  // False when what it prints does not arrive any more.
-  io::Task<bool> run() {
-    while (!is_enough()) {
-      const Inbox::Polled polled = co_await inbox_.poll();
-      for (const client::FetchedBatches& fetched : polled.result.fetched) print(fetched);
-      progress_.tell(static_cast<std::uint64_t>(printed_));
-      if (flush_out()) continue;
-      if (errno != EPIPE)
-        trouble_ = terse(fmt::format("The output could not be written: {}", std::strerror(errno))).error();
-      co_return false;
+  io::Task<Outcome<void>> run() {
+    if (plan_.stops_at_end) {
+      for (const client::GroupPartition& partition : plan_.partitions) unfinished_.try_emplace(partition);
+    } else {
+      consumer_->subscribe(plan_.topics);
     }
-    co_return true;
+    while (!has_count() && !(plan_.stops_at_end && unfinished_.empty())) {
+      const Outcome<void> found = co_await find_ends();
+      if (!found) co_return found;
+      const auto polled = co_await consumer_.poll(*this);
+      if (!polled) co_return std::unexpected(polled.error());
+      progress_.tell(static_cast<std::uint64_t>(printed_));
+      if (!flush_out()) {
+        if (errno == EPIPE) co_return Outcome<void>{};  // its reader has seen enough
+        co_return terse(fmt::format("The output could not be written: {}", std::strerror(errno)));
+      }
+      drop_finished();
+    }
+    if (left_out_.empty()) co_return Outcome<void>{};
+    co_return terse(fmt::format("The output is incomplete: no leader for {}", fmt::join(left_out_, ", ")));
   }
-  // Nothing when its reader has seen enough.
-  const std::optional<Refusal>& trouble() const { return trouble_; }
-  io::Task<bool> finish() {
-    const bool closed = co_await inbox_.close();
-    co_return closed;
-  }
+  void finish() { consumer_.close(); }
 
  private:
-  bool is_enough() const {
-    if (plan_.count && printed_ >= *plan_.count) return true;
-    return plan_.ends && std::ranges::all_of(*plan_.ends, [this](const auto& end) {
-             return inbox_.consumer().position(end.first.topic, end.first.index) >= end.second;
-           });
+  struct Unfinished {
+    Offset end = no_offset;
+    Instant give_up_at = Instant::never();
+  };
+
+  bool has_count() const { return plan_.count && printed_ >= *plan_.count; }
+
+  // A partition is read as soon as its end is known, so one without a leader does not hold up the others.
+  io::Task<Outcome<void>> find_ends() {
+    if (plan_.partitions.empty() || cluster_->reactor().now() < next_lookup_) co_return Outcome<void>{};
+    (void)co_await cluster_->refresh(plan_.topics.topics);  // a failure shows as missing leaders
+    const client::ListedOffsets ends = co_await client::list_offsets(
+        *cluster_, plan_.partitions, client::latest_timestamp, plan_.consumer.fetch.isolation);
+    next_lookup_ = cluster_->reactor().now() + plan_.consumer.fetch.backoff;
+    for (const auto& [partition, end] : ends) {
+      if (end) {
+        unfinished_[partition].end = *end;
+        plan_.partitions.erase(partition);
+        consumer_->assign({partition});
+      } else if (!is_retriable(classify(api::ApiKey::list_offsets, end.error()))) {
+        co_return std::unexpected(
+            consumer_refusal(client::ConsumerError::of(end.error(), "Looking for the end of " + to_text(partition))));
+      }
+    }
+    co_return Outcome<void>{};
   }
 
-  void print(const client::FetchedBatches& fetched) {
-    client::FetchedRecords records(fetched, &shelf_);
-    for (auto record = records.next(); record && *record; record = records.next()) {
-      if (plan_.count && printed_ >= *plan_.count) return;
-      const records::Record& one = (*record)->record;
-      const PartitionName partition{fetched.topic, fetched.partition};
-      if (plan_.ends)
-        if (const auto end = plan_.ends->find(partition); end != plan_.ends->end() && one.offset >= end->second) return;
-      ++printed_;
-      write_out(plan_.output == Output::json ? json(partition, one) : line(one));
-      inbox_.take(partition, one.offset + 1);
+  void drop_finished() {
+    const Instant now = cluster_->reactor().now();
+    for (auto each = unfinished_.begin(); each != unfinished_.end();) {
+      auto& [partition, state] = *each;
+      const bool has_leader = cluster_->leader(partition.topic, partition.index).has_value();
+      state.give_up_at = has_leader ? Instant::never() : std::min(state.give_up_at, now + leaderless_max);
+      const bool is_read =
+          state.end != no_offset && consumer_->buffer().position(partition).value_or(no_offset) >= state.end;
+      if (!is_read && now < state.give_up_at) {
+        ++each;
+        continue;
+      }
+      if (!is_read) left_out_.push_back(to_text(partition));
+      if (plan_.partitions.erase(partition) == 0) (void)consumer_->pause({partition});
+      each = unfinished_.erase(each);
     }
+  }
+
+  void begin(const client::FetchedBatches& source) override {
+    const auto found = unfinished_.find({source.topic, source.partition});
+    source_end_ = found == unfinished_.end() ? INT64_MAX : found->second.end;
+  }
+  bool accept(const client::FetchedBatches& source, const client::FetchedRecord& fetched) override {
+    if (has_count()) return false;
+    if (fetched.record.offset >= source_end_) return true;
+    ++printed_;
+    write_out(plan_.output == Output::json ? json({source.topic, source.partition}, fetched.record)
+                                           : line(fetched.record));
+    return true;
   }
   std::string line(const records::Record& record) const {
     const std::string value = record.value.present ? text_of(record.value.bytes) : "null";
@@ -117,12 +162,15 @@ class Reader {
            '\n';
   }
 
+  client::Cluster* cluster_;
   Plan plan_;
   std::int64_t printed_ = 0;
-  std::optional<Refusal> trouble_;
+  std::map<client::GroupPartition, Unfinished> unfinished_;  // with --end
+  std::vector<std::string> left_out_;
+  Instant next_lookup_;
+  Offset source_end_ = INT64_MAX;
   Progress progress_;
-  compress::ContextShelf shelf_;
-  mutable Inbox inbox_;
+  ToolConsumer consumer_;
 };
 
 Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
@@ -135,21 +183,17 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
     return std::unexpected(reached.error());
   if (const auto group = arguments.text("--group")) target.properties["group.id"] = *group;
   target.properties["auto.offset.reset"] = arguments.has("--new") ? "latest" : "earliest";
-  Outcome<InboxOptions> inbox = read_consumer_settings(target.properties);
-  if (!inbox) return std::unexpected(inbox.error());
-  Plan plan{.inbox = std::move(*inbox),
+  Outcome<client::ConsumerOptions> consumer = read_consumer_settings(target.properties);
+  if (!consumer) return std::unexpected(consumer.error());
+  Plan plan{.consumer = std::move(*consumer),
             .separator = arguments.text("--keys"),
             .count = arguments.long_integer("--count"),
-            .ends = {},
+            .stops_at_end = arguments.has("--end"),
             .output = target.output};
-  plan.inbox.topic = topic;
+  plan.topics.topics = {topic};
   if (!arguments.has("--end")) return plan;
-  if (plan.inbox.group) return terse("--end and --group do not go together: other members may read the end.");
-  PartitionNames partitions;
-  for (const auto& [index, leader] : found->second.leaders) partitions.insert({topic, index});
-  const Outcome<Offsets> ends = ask_all_offsets(*target.session, partitions, OffsetTime::latest);
-  if (!ends) return std::unexpected(ends.error());
-  plan.ends = *ends;
+  if (plan.consumer.group) return terse("--end and --group do not go together: other members may read the end.");
+  for (const auto& [index, leader] : found->second.leaders) plan.partitions.insert({topic, index});
   return plan;
 }
 
@@ -163,10 +207,9 @@ Outcome<int> work(const Arguments& arguments) {
   Session& session = *target->session;
   Interruption interruption(session.reactor());
   Reader reader(session, std::move(*plan));
-  const std::optional<bool> done = session.wait_unless_stopped(reader.run());
-  session.limit_calls(Duration::from_seconds(5));
-  session.wait(reader.finish());
-  if (reader.trouble()) return std::unexpected(*reader.trouble());
+  const auto done = session.wait_unless_stopped(reader.run());
+  reader.finish();
+  if (done && !*done) return std::unexpected(done->error());
   return done ? success : interruption.status();
 }
 

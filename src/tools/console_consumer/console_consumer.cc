@@ -12,10 +12,9 @@
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/words.h"
-#include "tools/traffic/consumer_settings.h"
-#include "tools/traffic/inbox.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/producer_settings.h"
+#include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {
@@ -60,7 +59,10 @@ constexpr std::string_view default_formatter = "org.apache.kafka.tools.consumer.
 constexpr std::string_view no_formatter = "org.apache.kafka.tools.consumer.NoOpMessageFormatter";
 
 struct Plan {
-  InboxOptions inbox;
+  client::ConsumerOptions consumer;
+  client::TopicSelection topics;
+  std::optional<client::GroupPartition> partition;  // instead of the topics
+  std::optional<Offset> offset;
   Properties properties;
   std::optional<Formatter> formatter;  // none: records are only counted
   std::optional<std::int32_t> records_max;
@@ -129,12 +131,12 @@ Outcome<Properties> read_properties(const Options& options) {
 }
 
 // Where --partition begins: an offset, or the end that is read from.
-Outcome<void> read_offset(const Options& options, InboxOptions& inbox) {
+Outcome<void> read_offset(const Options& options, Plan& plan) {
   const std::string text = text_of(options, "offset").value_or(options.has("from-beginning") ? "earliest" : "latest");
   const std::string word = lower_case(text);
   if (word == "earliest" || word == "latest") {
-    using Reset = client::ConsumerOptions::Reset;
-    inbox.consumer.reset = word == "earliest" ? Reset::earliest : Reset::latest;
+    using Reset = client::FetchOptions::Reset;
+    plan.consumer.fetch.reset = word == "earliest" ? Reset::earliest : Reset::latest;
     return {};
   }
   const auto offset = whole_number<Offset>(text);
@@ -143,7 +145,7 @@ Outcome<void> read_offset(const Options& options, InboxOptions& inbox) {
         fmt::format("The provided offset value '{}' is incorrect. Valid values are 'earliest', 'latest', or "
                     "a non-negative long.",
                     text));
-  inbox.offset = *offset;
+  plan.offset = *offset;
   return {};
 }
 
@@ -172,49 +174,54 @@ Outcome<Plan> read_plan(const Options& options) {
     if (const auto value = options.text(once); !value) return std::unexpected(value.error());
   Outcome<Properties> properties = read_properties(options);
   if (!properties) return std::unexpected(properties.error());
-  Outcome<InboxOptions> inbox = read_consumer_settings(*properties);
-  if (!inbox) return std::unexpected(inbox.error());
-  Plan plan{.inbox = std::move(*inbox), .properties = std::move(*properties), .formatter = {}};
-  plan.inbox.topic = text_of(options, "topic");
-  if (const auto expression = text_of(options, "include")) {
-    Outcome<TopicFilter> filter = TopicFilter::make(*expression);
-    if (!filter) return std::unexpected(filter.error());
-    plan.inbox.filter = std::move(*filter);
-  }
+  Outcome<client::ConsumerOptions> consumer = read_consumer_settings(*properties);
+  if (!consumer) return std::unexpected(consumer.error());
+  Plan plan{.consumer = std::move(*consumer), .properties = std::move(*properties), .formatter = {}};
+  const auto topics = select_topics(text_of(options, "topic"), text_of(options, "include"));
+  if (!topics) return std::unexpected(topics.error());
+  plan.topics = *topics;
   const auto partition = options.integer("partition"), records = options.integer("max-messages");
   const auto silence = options.long_integer("timeout-ms");
   if (!partition) return std::unexpected(partition.error());
   if (!records) return std::unexpected(records.error());
   if (!silence) return std::unexpected(silence.error());
-  plan.inbox.partition = *partition;
+  if (*partition) plan.partition = client::GroupPartition{topics->topics.front(), **partition};
   if (*partition)
-    if (auto offset = read_offset(options, plan.inbox); !offset) return std::unexpected(offset.error());
+    if (auto offset = read_offset(options, plan); !offset) return std::unexpected(offset.error());
   if (*records && **records >= 0) plan.records_max = **records;
   if (*silence && **silence >= 0) {
     plan.silence_max = Duration::from_ms(**silence);
-    plan.inbox.consumer.wait_ms_max =
-        static_cast<std::int32_t>(std::clamp<std::int64_t>(**silence, 1, plan.inbox.consumer.wait_ms_max));
+    plan.consumer.fetch.wait_ms_max =
+        static_cast<std::int32_t>(std::clamp<std::int64_t>(**silence, 1, plan.consumer.fetch.wait_ms_max));
   }
   plan.skips_errors = options.has("skip-message-on-error");
   if (auto formatted = read_formatter(options, plan); !formatted) return std::unexpected(formatted.error());
   return plan;
 }
 
-class Printer {
+class Printer final : private client::RecordSink {
  public:
   Printer(Session& session, Plan plan)
-      : reactor_(&session.reactor()), plan_(std::move(plan)), inbox_(session, std::move(plan_.inbox)) {}
+      : reactor_(&session.reactor()), plan_(std::move(plan)), consumer_(session, plan_.consumer) {}
 
   std::int64_t count() const { return count_; }
 
   // Until enough was read, or nobody listens; the status for the shell.
   io::Task<int> run() {
+    if (plan_.partition) {
+      consumer_->assign({*plan_.partition});
+      if (plan_.offset) (void)consumer_->seek(*plan_.partition, *plan_.offset);
+    } else {
+      consumer_->subscribe(plan_.topics);
+    }
     Instant last = reactor_->now();
     while (!is_enough()) {
-      const Inbox::Polled polled = co_await inbox_.poll();
       const std::int64_t before = count_;
-      for (const client::FetchedBatches& fetched : polled.result.fetched)
-        if (!print(fetched)) co_return failed;
+      const auto polled = co_await consumer_.poll(*this);
+      if (!polled)
+        write_log(Weight::error, "Error processing message, terminating consumer process: ", logger,
+                  polled.error().as_thrown());
+      if (!polled || has_failed_) co_return failed;
       if (!flush_out()) {
         complain("Unable to write to standard out, closing consumer.\n");
         co_return success;
@@ -228,46 +235,36 @@ class Printer {
     }
     co_return success;
   }
-  io::Task<bool> finish() {
-    const bool closed = co_await inbox_.close();
-    co_return closed;
-  }
+  void finish() { consumer_.close(); }
 
  private:
   bool is_enough() const { return plan_.records_max && count_ >= *plan_.records_max; }
 
-  bool print(const client::FetchedBatches& fetched) {
-    client::FetchedRecords records(fetched, &shelf_);
-    std::string text;
-    while (!is_enough()) {
-      const auto record = records.next();
-      if (!record) return fail(fetched, "a batch cannot be read");
-      if (!*record) break;
-      ++count_;
-      text.clear();
-      const Outcome<void> written =
-          plan_.formatter ? plan_.formatter->write(**record, fetched.partition, text) : Outcome<void>{};
-      if (!written && !plan_.skips_errors) return fail(fetched, written.error().as_thrown());
-      if (!written)
-        write_log(Weight::error, "Error processing message, skipping this message: ", logger,
-                  written.error().as_thrown());
-      if (written) write_out(text);
-      inbox_.take({fetched.topic, fetched.partition}, (*record)->record.offset + 1);
+  bool accept(const client::FetchedBatches& source, const client::FetchedRecord& fetched) override {
+    if (is_enough()) return false;
+    ++count_;
+    text_.clear();
+    const Outcome<void> written =
+        plan_.formatter ? plan_.formatter->write(fetched, source.partition, text_) : Outcome<void>{};
+    if (written) {
+      write_out(text_);
+    } else if (plan_.skips_errors) {
+      write_log(Weight::error, "Error processing message, skipping this message: ", logger,
+                written.error().as_thrown());
+    } else {
+      write_log(Weight::error, "Unknown error when running consumer: ", logger,
+                fmt::format("{} ({}-{})", written.error().as_thrown(), source.topic, source.partition));
+      has_failed_ = true;
     }
-    return true;
-  }
-
-  bool fail(const client::FetchedBatches& fetched, std::string_view why) {
-    write_log(Weight::error, "Unknown error when running consumer: ", logger,
-              fmt::format("{} ({}-{})", why, fetched.topic, fetched.partition));
-    return false;
+    return !has_failed_;
   }
 
   io::LinuxReactor* reactor_;
   Plan plan_;
   std::int64_t count_ = 0;
-  compress::ContextShelf shelf_;
-  Inbox inbox_;
+  std::string text_;
+  bool has_failed_ = false;
+  ToolConsumer consumer_;
 };
 
 int print_records(const Options& options, Plan plan) {
@@ -281,8 +278,7 @@ int print_records(const Options& options, Plan plan) {
   Interruption interruption((*session)->reactor());
   Printer printer(**session, std::move(plan));
   const std::optional<int> status = (*session)->wait_unless_stopped(printer.run());
-  (*session)->limit_calls(Duration::from_seconds(5));
-  (*session)->wait(printer.finish());
+  printer.finish();
   flush_out();
   complain("Processed a total of {} messages\n", printer.count());
   if (options.has("enable-systest-events")) say("shutdown_complete\n");

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <optional>
 
+#include "foundation/base/iso_duration.h"
 #include "foundation/base/whole_number.h"
 
 namespace highwater::tools {
@@ -94,35 +95,8 @@ Outcome<std::int64_t> parse_datetime(std::string_view text) {
 }
 
 Outcome<std::int64_t> parse_duration(std::string_view text) {
-  const auto refused = thrown("java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration");
-  const bool back = text.starts_with('-');
-  std::string_view left = text.substr(back || text.starts_with('+') ? 1 : 0);
-  if (!left.starts_with('P') && !left.starts_with('p')) return refused;
-  left.remove_prefix(1);
-  bool in_time = false, any = false;
-  double total = 0;
-  while (!left.empty()) {
-    if (!in_time && (left.front() == 'T' || left.front() == 't')) {
-      in_time = true;
-      left.remove_prefix(1);
-      continue;
-    }
-    const std::size_t end = left.find_first_not_of("+-.0123456789");
-    if (end == 0 || end == std::string_view::npos) return refused;
-    const auto number = whole_number<double>(left.substr(left.front() == '+' ? 1 : 0, end));
-    const char unit = static_cast<char>(left[end] | 0x20);
-    const double seconds = !in_time && unit == 'd'  ? 86'400
-                           : in_time && unit == 'h' ? 3'600
-                           : in_time && unit == 'm' ? 60
-                           : in_time && unit == 's' ? 1
-                                                    : 0;
-    if (!number || seconds == 0) return refused;
-    total += *number * seconds;
-    any = true;
-    left.remove_prefix(end + 1);
-  }
-  if (!any) return refused;
-  return static_cast<std::int64_t>((back ? -total : total) * 1000);
+  if (const auto ms = parse_iso_duration(text)) return *ms;
+  return thrown("java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration");
 }
 
 }  // namespace highwater::tools

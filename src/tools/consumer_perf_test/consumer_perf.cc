@@ -6,13 +6,11 @@
 #include <array>
 #include <limits>
 
-#include "client/consumer/fetched_records.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
-#include "tools/traffic/consumer_settings.h"
-#include "tools/traffic/inbox.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/producer_settings.h"
+#include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {
@@ -89,7 +87,8 @@ std::string rate_text(double amount, double ms) {
 }
 
 struct Plan {
-  InboxOptions inbox;
+  client::ConsumerOptions consumer;
+  client::TopicSelection topics;
   Properties properties;
   std::int64_t records = 0;
   Duration silence_max;
@@ -98,35 +97,34 @@ struct Plan {
   bool detailed = false;
 };
 
-class Reading {
+class Reading final : private client::RecordSink {
  public:
   Reading(Session& session, Plan plan)
-      : reactor_(&session.reactor()), plan_(std::move(plan)), inbox_(session, std::move(plan_.inbox)) {}
+      : reactor_(&session.reactor()), plan_(std::move(plan)), consumer_(session, plan_.consumer) {}
 
-  io::Task<bool> run() {
+  io::Task<Outcome<void>> run() {
+    consumer_->subscribe(plan_.topics);
     start_ = last_report_ = reactor_->wall_now();
     joined_ = begun_ = reactor_->now();
     Instant last = begun_;
     while (all_.records < plan_.records && reactor_->now() - last <= plan_.silence_max) {
       const std::int64_t before = all_.records;
-      const Inbox::Polled polled = co_await inbox_.poll();
-      if (!polled.change.added.empty() && !has_joined_) {
+      const auto event = co_await consumer_.poll(*this);
+      if (!event) co_return std::unexpected(event.error());
+      if (event->kind == client::ConsumerEvent::Kind::assigned && !has_joined_) {
         has_joined_ = true;
         joined_ = reactor_->now();
       }
-      for (const client::FetchedBatches& fetched : polled.result.fetched) count(fetched);
+      if (all_.records != before && reactor_->wall_now().ms - last_report_.ms >= plan_.interval.ms()) report();
       if (all_.records != before) last = reactor_->now();
     }
     if (all_.records < plan_.records)
       say("WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
           "--timeout option to increase the timeout.\n",
           plan_.silence_max.ms());
-    co_return true;
+    co_return Outcome<void>{};
   }
-  io::Task<bool> finish() {
-    const bool closed = co_await inbox_.close();
-    co_return closed;
-  }
+  void finish() { consumer_.close(); }
 
   void tell_total() const {
     const double elapsed = static_cast<double>((reactor_->now() - begun_).ms());
@@ -140,14 +138,10 @@ class Reading {
   }
 
  private:
-  void count(const client::FetchedBatches& fetched) {
-    client::FetchedRecords records(fetched, &shelf_);
-    for (auto record = records.next(); record && *record; record = records.next()) {
-      ++all_.records;
-      all_.bytes += (*record)->record.payload_size();
-      inbox_.take({fetched.topic, fetched.partition}, (*record)->record.offset + 1);
-      if (reactor_->wall_now().ms - last_report_.ms >= plan_.interval.ms()) report();
-    }
+  bool accept(const client::FetchedBatches& /*source*/, const client::FetchedRecord& fetched) override {
+    ++all_.records;
+    all_.bytes += fetched.record.payload_size();
+    return true;
   }
   void report() {
     const WallTime now = reactor_->wall_now();
@@ -176,8 +170,7 @@ class Reading {
   Instant joined_;
   bool has_joined_ = false;
   bool join_told_ = false;
-  compress::ContextShelf shelf_;
-  Inbox inbox_;
+  ToolConsumer consumer_;
 };
 
 Outcome<Plan> read_plan(const Options& options) {
@@ -201,15 +194,12 @@ Outcome<Plan> read_plan(const Options& options) {
   (*properties)["max.partition.fetch.bytes"] = size->value_or("1048576");
   (*properties)["auto.offset.reset"] = options.has("from-latest") ? "latest" : "earliest";
   properties->try_emplace("client.id", "perf-consumer-client");
-  Outcome<InboxOptions> inbox = read_consumer_settings(*properties);
-  if (!inbox) return std::unexpected(inbox.error());
-  inbox->topic = *topic;
-  if (*include) {
-    Outcome<TopicFilter> filter = TopicFilter::make(**include);
-    if (!filter) return std::unexpected(filter.error());
-    inbox->filter = std::move(*filter);
-  }
-  return Plan{.inbox = std::move(*inbox),
+  Outcome<client::ConsumerOptions> consumer = read_consumer_settings(*properties);
+  if (!consumer) return std::unexpected(consumer.error());
+  const auto topics = select_topics(*topic, *include);
+  if (!topics) return std::unexpected(topics.error());
+  return Plan{.consumer = std::move(*consumer),
+              .topics = *topics,
               .properties = std::move(*properties),
               .records = **records,
               .silence_max = Duration::from_ms(silence->value_or(10'000)),
@@ -233,10 +223,12 @@ Outcome<int> measure(const Options& options) {
   if (!session) return std::unexpected(session.error());
   Interruption interruption((*session)->reactor());
   Reading reading(**session, std::move(*plan));
-  const std::optional<bool> done = (*session)->wait_unless_stopped(reading.run());
-  if (!detailed) reading.tell_total();
+  const auto done = (*session)->wait_unless_stopped(reading.run());
+  const bool has_failed = done && !*done;
+  if (!detailed && !has_failed) reading.tell_total();
   flush_out();
-  (*session)->wait(reading.finish());
+  reading.finish();
+  if (has_failed) return std::unexpected(done->error());
   return done ? success : interruption.status();
 }
 

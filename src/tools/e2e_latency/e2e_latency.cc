@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <array>
 
-#include "client/consumer/fetched_records.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/questions/offsets.h"
-#include "tools/traffic/consumer_settings.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/outbox.h"
+#include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {
@@ -133,11 +132,14 @@ class Measurement final : private Outbox::Listener {
       : reactor_(&session.reactor()),
         plan_(std::move(plan)),
         random_(0),
-        consumer_(session.cluster(), consumer),
+        consumer_(session, consumer),
         outbox_(session, plan_.topic, producer, *this) {}
 
   io::Task<Outcome<void>> run(const Offsets& ends) {
-    for (const auto& [partition, end] : ends) consumer_.assign(partition.topic, partition.index, end);
+    for (const auto& [partition, end] : ends) {
+      consumer_->assign({{partition.topic, partition.index}});
+      (void)consumer_->seek({partition.topic, partition.index}, end);
+    }
     for (std::int32_t number = 0; number < plan_.records; ++number) {
       const client::Message message = next_message();
       const Instant begun = reactor_->now();
@@ -182,24 +184,32 @@ class Measurement final : private Outbox::Listener {
   }
   void ended(const Outbox::Sent& /*sent*/, const Outcome<Offset>& offset) override { delivered_ = offset; }
 
-  io::Task<Outcome<void>> receive(const client::Message& sent) {
-    const Instant deadline = reactor_->now() + silence_max;
+  struct Comparison final : client::RecordSink {
+    explicit Comparison(const client::Message& message) : sent(&message) {}
+    bool accept(const client::FetchedBatches& /*source*/, const client::FetchedRecord& fetched) override {
+      ++count;
+      same = same && equal(fetched.record, *sent);
+      return true;
+    }
+
+    const client::Message* sent;
     std::size_t count = 0;
     bool same = true;
-    while (count == 0 && reactor_->now() < deadline) {
-      const client::PollResult polled = co_await consumer_.poll();
-      for (const client::FetchedBatches& fetched : polled.fetched) {
-        client::FetchedRecords records(fetched);
-        for (auto record = records.next(); record && *record; record = records.next()) {
-          ++count;
-          same = same && equal((*record)->record, sent);
-        }
-      }
+  };
+
+  io::Task<Outcome<void>> receive(const client::Message& sent) {
+    const Instant deadline = reactor_->now() + silence_max;
+    Comparison received(sent);
+    while (received.count == 0 && reactor_->now() < deadline) {
+      const auto polled = co_await consumer_.poll(received);
+      if (!polled) co_return std::unexpected(polled.error());
     }
+    const std::size_t count = received.count;
     if (count == 0)
       co_return thrown("java.lang.RuntimeException",
                        fmt::format("poll() timed out before finding a result (timeout:[{}ms])", silence_max.ms()));
-    if (!same) co_return thrown("java.lang.RuntimeException", "The message read did not match the message sent");
+    if (!received.same)
+      co_return thrown("java.lang.RuntimeException", "The message read did not match the message sent");
     if (count != 1)
       co_return thrown("java.lang.RuntimeException",
                        fmt::format("Only one result was expected during this test. We found [{}]", count));
@@ -225,7 +235,7 @@ class Measurement final : private Outbox::Listener {
   Duration total_;
   std::vector<std::int64_t> latencies_;  // ms
   Outcome<Offset> delivered_;
-  client::Consumer consumer_;
+  ToolConsumer consumer_;
   Outbox outbox_;
 };
 
@@ -236,7 +246,8 @@ Outcome<int> work(const Options& options, Plan plan) {
   connection->properties["linger.ms"] = "0";
   const Outcome<ProducerSettings> producer = read_producer_settings(connection->properties);
   if (!producer) return std::unexpected(producer.error());
-  const Outcome<InboxOptions> consumer = read_consumer_settings(connection->properties);
+  connection->properties.erase("group.id");  // it must not commit for anybody
+  const auto consumer = read_consumer_settings(connection->properties);
   if (!consumer) return std::unexpected(consumer.error());
   const auto session = Session::open(*connection);
   if (!session) return std::unexpected(session.error());
@@ -247,7 +258,7 @@ Outcome<int> work(const Options& options, Plan plan) {
   const Outcome<Offsets> ends = find_ends(**session, plan.topic);
   if (!ends) return std::unexpected(ends.error());
   Interruption interruption((*session)->reactor());
-  Measurement measurement(**session, std::move(plan), *producer, consumer->consumer);
+  Measurement measurement(**session, std::move(plan), *producer, *consumer);
   const std::optional<Outcome<void>> done = (*session)->wait_unless_stopped(measurement.run(*ends));
   if (!done) return interruption.status();
   if (!*done) return std::unexpected(done->error());

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer/consumer.h"
+#include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
 #include "io/linux/cores.h"
 #include "protocol/records/record_reader.h"
@@ -32,7 +32,7 @@ struct Target {
 
 io::Task<void> read_all(io::LinuxReactor& reactor, Target target, int& status) {
   client::Cluster cluster(reactor, {.bootstrap = {target.address}});
-  client::Consumer consumer(cluster, {});
+  client::Fetcher consumer(cluster, {});
   const auto end = co_await consumer.offset_for(target.topic, target.partition, client::latest_timestamp);
   if (!end.has_value()) {
     fmt::print(stderr, "the end of {} is not known\n", target.topic);
@@ -42,8 +42,8 @@ io::Task<void> read_all(io::LinuxReactor& reactor, Target target, int& status) {
   int troubles = 0;
   bool damaged = false;
   while (consumer.position(target.topic, target.partition) < *end && troubles < troubles_max && !damaged) {
-    const client::PollResult result = co_await consumer.poll();
-    troubles += static_cast<int>(result.troubles.size());
+    const client::FetchResult result = co_await consumer.poll();
+    troubles += static_cast<int>(result.problems.size());
     for (const client::FetchedBatches& fetched : result.fetched) {
       for (const ByteView bytes : fetched.batches) {
         records::RecordReader reader{records::BatchView(bytes)};

@@ -1,0 +1,182 @@
+// Which partitions a consumer reads: the topics that its subscription selects, and its membership in the group.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/consumer/consumer.h"
+
+namespace highwater::client {
+namespace {
+
+constexpr Duration missing_topic_pause_max = Duration::from_seconds(1);
+
+}  // namespace
+
+void Consumer::subscribe(TopicSelection selection) {
+  // Looking up a matching topic must not bring it back after its deletion.
+  if (selection.pattern) cluster_->set_auto_create(ClusterOptions::Creation::forbidden);
+  subscription_ = std::make_unique<io::TaskGroup>(reactor_->ready());
+  if (options_.group) {
+    GroupOptions group = *options_.group;
+    group.topics = selection.topics;
+    member_ = make_group_member(*cluster_, std::move(group));
+    polled_at_ = now();
+    subscription_->spawn(membership_loop());
+  }
+  subscription_->spawn(subscription_loop(std::move(selection)));
+}
+
+io::Task<ConsumerResult<void>> Consumer::unsubscribe() {
+  if (commits_ != nullptr) (void)co_await commit(OffsetsToCommit());
+  subscription_.reset();
+  cluster_->set_auto_create(auto_create_);
+  // Queued commits would otherwise go out without a member id, and no coordinator would fence them.
+  if (commits_ != nullptr) commits_->fail_pending(ClientError::of(api::ErrorCode::unknown_member_id));
+  remove_partitions(buffer_.assignment());
+  rebalances_.clear();
+  unacknowledged_.reset();
+  errors_.clear();
+  fatal_error_.reset();
+  transient_errors_.clear();
+  last_identity_ = {};
+  publish();
+  const std::unique_ptr<GroupMember> member = std::move(member_);
+  if (member == nullptr) co_return ConsumerResult<void>{};
+  if (std::exchange(is_stepping_, false)) member->coordinator().forget();  // a pending join would block the connection
+  const ClientResult<void> left = co_await member->leave();
+  if (!left) co_return std::unexpected(ConsumerError::of(left.error(), "Leaving the group"));
+  co_return ConsumerResult<void>{};
+}
+
+io::Task<ConsumerResult<void>> Consumer::close() {
+  const ConsumerResult<void> saved = co_await auto_commit();
+  const ConsumerResult<void> left = co_await unsubscribe();
+  co_return saved ? left : saved;
+}
+
+void Consumer::request_rebalance() {
+  if (member_ != nullptr) member_->subscribe(member_->options().topics);
+  changed_.notify();
+}
+
+io::Task<void> Consumer::subscription_loop(TopicSelection selection) {
+  for (Duration retry_pause = options_.fetch.backoff;;) {
+    auto refresh = selection.pattern ? cluster_->refresh_all() : cluster_->refresh(selection.topics);
+    const ClientResult<void> refreshed = co_await std::move(refresh);
+    transient_errors_.erase(Activity::subscription);
+    if (!refreshed)
+      report(Activity::subscription, classify(api::ApiKey::metadata, refreshed.error()),
+             ConsumerError::of(refreshed.error(), "Looking up the subscribed topics"));
+    const bool is_complete =
+        refreshed && apply_topics(selection.pattern ? matching_topics(*selection.pattern) : selection.topics);
+    const Duration pause = is_complete ? cluster_->options().metadata_age_max : retry_pause;
+    retry_pause = is_complete ? options_.fetch.backoff : std::min(retry_pause * 2, missing_topic_pause_max);
+    co_await reactor_->sleep_until(now() + std::max(pause, options_.fetch.backoff));
+  }
+}
+
+std::vector<std::string> Consumer::matching_topics(const Regex& pattern) {
+  std::vector<std::string> topics;
+  for (const auto& [name, topic] : cluster_->topics()) {
+    if (topic.partitions.empty() || (topic.is_internal && options_.exclude_internal_topics)) continue;
+    const Result<bool> matches = pattern.matches(name);
+    if (!matches)
+      report(Activity::subscription, ErrorAction::fail,
+             ConsumerError::usage(
+                 fmt::format("Matching topic '{}' against the pattern failed: {}", name, matches.error().text)));
+    if (matches && *matches) topics.push_back(name);
+  }
+  return topics;
+}
+
+bool Consumer::apply_topics(const std::vector<std::string>& topics) {
+  bool all_exist = !topics.empty();
+  GroupPartitions partitions;
+  for (const std::string& name : topics) {
+    const TopicFacts* const topic = cluster_->topic(name);
+    const api::ErrorCode code = topic == nullptr ? api::ErrorCode::unknown_topic_or_partition : topic->error;
+    if (code != api::ErrorCode::none) {
+      all_exist = false;
+      report(Activity::subscription, classify(api::ApiKey::metadata, code),
+             ConsumerError::of(ClientError::of(code), fmt::format("Subscribing to topic '{}'", name)));
+    } else if (member_ == nullptr) {
+      for (std::int32_t index = 0; std::cmp_less(index, topic->partitions.size()); ++index)
+        partitions.insert({name, index});
+    }
+  }
+  if (member_ == nullptr) {
+    // Partitions are never removed: without committed offsets, one stale response would lose their positions.
+    add_partitions(partitions);
+  } else if (topics != member_->options().topics) {
+    member_->subscribe(topics);
+    changed_.notify();
+  }
+  return all_exist;
+}
+
+io::Task<void> Consumer::membership_loop() {
+  while (member_->options().topics.empty()) co_await changed_.wait();
+  for (;;) {
+    while (now() < member_->next_step()) co_await changed_.wait(member_->next_step());
+    last_identity_ = identity();
+    if (!is_polled_in_time()) co_await leave_until_polled();
+    is_stepping_ = true;
+    GroupChange change = co_await member_->step();
+    is_stepping_ = false;
+    queue_rebalance(ConsumerEvent::Kind::lost, std::move(change.lost));
+    queue_rebalance(ConsumerEvent::Kind::revoked, std::move(change.revoked));
+    queue_rebalance(ConsumerEvent::Kind::assigned, std::move(change.added));
+    transient_errors_.erase(Activity::membership);
+    if (change.error) {
+      if (change.error->action == ErrorAction::fatal) fatal_error_ = change.error->error;
+      report(Activity::membership, change.error->action, change.error->error);
+    }
+    if (fatal_error_) co_return;
+    co_await wait_for_application();
+  }
+}
+
+void Consumer::queue_rebalance(ConsumerEvent::Kind kind, GroupPartitions partitions) {
+  if (partitions.empty()) return;
+  if (kind == ConsumerEvent::Kind::lost) commits_->fail_pending(ClientError::of(api::ErrorCode::unknown_member_id));
+  rebalances_.push_back({.kind = kind, .partitions = std::move(partitions)});
+  publish();
+}
+
+// The next step releases revoked partitions, so the application must have finished with them.
+io::Task<void> Consumer::wait_for_application() {
+  const Duration interval = member_->options().heartbeat_interval;
+  for (Instant next_heartbeat = now() + interval; !rebalances_.empty() || unacknowledged_;) {
+    co_await changed_.wait(next_heartbeat);
+    if (!is_polled_in_time()) {
+      co_await leave_until_polled();
+    } else if (now() >= next_heartbeat) {
+      co_await member_->keep_alive();
+      next_heartbeat = now() + interval;
+    }
+  }
+}
+
+// The application is stuck, so other members get its partitions.
+io::Task<void> Consumer::leave_until_polled() {
+  last_identity_ = identity();
+  rebalances_.clear();
+  queue_rebalance(ConsumerEvent::Kind::lost, buffer_.assignment());
+  publish();
+  (void)co_await member_->leave();  // if this fails, the session expires
+  while (!is_polled_in_time() || !rebalances_.empty() || unacknowledged_)
+    co_await changed_.wait(now() + member_->options().heartbeat_interval);
+}
+
+bool Consumer::is_polled_in_time() {
+  const std::uint64_t polls = polls_;
+  if (std::exchange(polls_seen_, polls) != polls || polls % 2 == 1) polled_at_ = now();
+  return now() <= polled_at_ + member_->options().rebalance_timeout;
+}
+
+MemberIdentity Consumer::identity() const {
+  return member_ != nullptr && member_->identity().generation > 0 ? member_->identity() : last_identity_;
+}
+
+}  // namespace highwater::client

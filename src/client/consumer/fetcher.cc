@@ -1,0 +1,108 @@
+#include "client/consumer/fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace highwater::client {
+
+Fetcher::Fetcher(Cluster& cluster, FetchOptions options)
+    : cluster_(&cluster),
+      options_(std::move(options)),
+      changed_(cluster.reactor()),
+      lookups_(cluster.reactor().ready()),
+      fetches_(cluster.reactor().ready()) {}
+
+void Fetcher::assign(std::string topic, std::int32_t partition, Offset position, Epoch epoch) {
+  const GroupPartition key{std::move(topic), partition};
+  drop_results(key);
+  assigned_[key] = {.position = {position, epoch}};
+  changed_.notify();
+}
+
+void Fetcher::unassign(const std::string& topic, std::int32_t partition) {
+  const GroupPartition key{topic, partition};
+  drop_results(key);
+  assigned_.erase(key);
+}
+
+void Fetcher::drop_results(const GroupPartition& partition) {
+  std::erase_if(results_.fetched, [&](const FetchedBatches& fetched) {
+    return fetched.partition == partition.index && fetched.topic == partition.topic;
+  });
+  std::erase_if(results_.problems, [&](const FetchProblem& problem) { return problem.partition == partition; });
+  results_.moved.erase(partition);
+}
+
+FetchPosition Fetcher::position(const GroupPartition& partition) const {
+  const auto found = assigned_.find(partition);
+  return found == assigned_.end() ? FetchPosition{} : found->second.position;
+}
+
+Offset Fetcher::position(const std::string& topic, std::int32_t partition) const {
+  return position({topic, partition}).offset;
+}
+
+void Fetcher::pause(const std::string& topic, std::int32_t partition) {
+  if (const auto found = assigned_.find({topic, partition}); found != assigned_.end()) found->second.paused = true;
+}
+
+void Fetcher::resume(const std::string& topic, std::int32_t partition) {
+  if (const auto found = assigned_.find({topic, partition}); found != assigned_.end()) found->second.paused = false;
+  changed_.notify();
+}
+
+void Fetcher::report(api::ApiKey api, const GroupPartition& partition, const ClientError& error) {
+  const ErrorAction action = classify(api, error);
+  if (action == ErrorAction::refresh_metadata) metadata_wanted_ = true;
+  using enum FetchProblem::Kind;
+  report({is_retriable(action) ? retriable : failed, partition, error, position(partition).offset});
+}
+
+void Fetcher::report(FetchProblem problem) { results_.problems.push_back(std::move(problem)); }
+
+io::Task<FetchResult> Fetcher::poll() {
+  // Leaders first, then the positions that depend on them.
+  for (int stage = 0; stage < 2 && start_lookups(); ++stage) co_await lookups_.drained();
+  start_fetches();
+  if (fetching_.empty()) co_await cluster_->reactor().sleep_until(now() + options_.backoff);
+  co_await fetches_.drained();
+  co_return std::exchange(results_, {});
+}
+
+io::Task<FetchResult> Fetcher::poll_any(Work work) {
+  const Instant deadline = start_lookups() ? now() + options_.backoff : Instant::never();
+  if (work == Work::all) start_fetches();
+  if (results_.fetched.empty() && results_.problems.empty() && results_.moved.empty()) co_await changed_.wait(deadline);
+  co_return std::exchange(results_, {});
+}
+
+void Fetcher::start_fetches() {
+  std::set<NodeId> sources;
+  for (const auto& [partition, state] : assigned_) sources.insert(source_of(partition, state));
+  sources.erase(no_node);
+  for (const NodeId node : sources)
+    if (fetching_.insert(node).second) fetches_.spawn(fetch_from(node));
+}
+
+NodeId Fetcher::source_of(const GroupPartition& partition, const PartitionState& state) const {
+  if (state.paused || state.position.offset == no_offset) return no_node;
+  const auto leader = cluster_->leader(partition.topic, partition.index);
+  if (!leader || needs_validation(state, *leader)) return no_node;
+  const bool has_replica = state.replica != no_node && state.replica_until > now();
+  return has_replica && cluster_->brokers().contains(state.replica) ? state.replica : leader->node;
+}
+
+io::Task<ClientResult<Offset>> Fetcher::offset_for(std::string topic, std::int32_t partition, std::int64_t timestamp) {
+  const GroupPartitions one = {{topic, partition}};
+  if (metadata_wanted_ || !cluster_->leader(topic, partition)) {
+    const ClientResult<void> refreshed = co_await cluster_->refresh(topics_of(one));
+    if (!refreshed) co_return std::unexpected(refreshed.error());
+  }
+  const ListedOffsets listed = co_await list_offsets(*cluster_, one, timestamp, options_.isolation);
+  const ClientResult<Offset>& offset = listed.begin()->second;
+  if (!offset && classify(api::ApiKey::list_offsets, offset.error()) == ErrorAction::refresh_metadata)
+    metadata_wanted_ = true;
+  co_return offset;
+}
+
+}  // namespace highwater::client

@@ -1,0 +1,190 @@
+// One fetch from one broker, within a session that lasts as long as its connection.
+#include <algorithm>
+
+#include "client/consumer/fetcher.h"
+#include "link/call.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::client {
+namespace {
+
+constexpr std::int32_t last_session_epoch = INT32_MAX;
+constexpr std::int16_t last_fetch_with_topic_names = 12;
+constexpr Duration outdated_leader_wait_max = Duration::from_seconds(30);
+
+template <class Topic>
+Topic& topic_entry(std::vector<Topic>& topics, const std::string& name, const Uuid& id) {
+  if (topics.empty() || topics.back().topic != name) {
+    Topic& topic = topics.emplace_back();
+    topic.topic = name;
+    topic.topic_id = id;
+  }
+  return topics.back();
+}
+
+}  // namespace
+
+void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session& session) {
+  request.max_wait_ms = options_.wait_ms_max;
+  request.min_bytes = options_.min_bytes;
+  request.max_bytes = options_.max_bytes;
+  request.rack_id = options_.rack;
+  request.isolation_level = static_cast<std::int8_t>(options_.isolation);
+  request.session_id = session.id;
+  request.session_epoch = session.epoch;
+  std::erase_if(session.members, [&](const auto& member) {
+    const auto& [partition, id] = member;
+    const auto state = assigned_.find(partition);
+    if (state != assigned_.end() && source_of(partition, state->second) == node &&
+        cluster_->topic(partition.topic)->id == id)
+      return false;
+    topic_entry(request.forgotten_topics_data, partition.topic, id).partitions.push_back(partition.index);
+    return true;
+  });
+  for (auto& [partition, state] : assigned_) {
+    const auto leader = cluster_->leader(partition.topic, partition.index);
+    if (!leader || source_of(partition, state) != node) continue;
+    const bool in_session = session.members.contains(partition) && state.requested_from == node;
+    if (in_session && state.requested_offset == state.position.offset && state.requested_epoch == leader->epoch)
+      continue;
+    const Uuid id = cluster_->topic(partition.topic)->id;
+    session.members[partition] = id;
+    state.requested_offset = state.position.offset;
+    state.requested_epoch = leader->epoch;
+    state.requested_from = node;
+    auto& entry = topic_entry(request.topics, partition.topic, id).partitions.emplace_back();
+    entry.partition = partition.index;
+    if (options_.names_leader_epoch) entry.current_leader_epoch = leader->epoch;
+    entry.fetch_offset = state.position.offset;
+    entry.partition_max_bytes = options_.partition_bytes_max;
+  }
+}
+
+io::Task<void> Fetcher::fetch_from(NodeId node) {
+  const bool succeeded = co_await exchange(node);
+  changed_.notify();
+  if (!succeeded) co_await cluster_->reactor().sleep_until(now() + options_.backoff);
+  fetching_.erase(node);
+  changed_.notify();
+}
+
+io::Task<bool> Fetcher::exchange(NodeId node) {
+  const auto fail = [&](const ClientError& error) {
+    sessions_.erase(node);
+    for (auto& [partition, state] : assigned_)
+      if (state.replica == node) state.replica = no_node;
+    report(api::ApiKey::fetch, {}, error);
+    return false;
+  };
+  auto channel = co_await cluster_->fetch_channel(node);
+  if (!channel) co_return fail(channel.error());
+  Session& session = sessions_[node];
+  if (session.channel != *channel) session = {.channel = *channel};
+  messages::FetchRequest request;
+  fill_request(request, node, session);
+  link::CallOptions options{.extra_time = Duration::from_ms(options_.wait_ms_max)};
+  // Topics have no ids in clusters that run an old inter-broker protocol, whatever versions the brokers offer.
+  if (std::ranges::any_of(session.members, [](const auto& member) { return member.second.is_zero(); }))
+    options.highest_version = last_fetch_with_topic_names;
+  auto response = co_await link::call<messages::FetchResponse>(*channel, std::move(request), options);
+  if (!response) co_return fail(ClientError::of(response.error()));
+  const api::ErrorCode code = api::error_from_wire(response->value.error_code);
+  if (code != api::ErrorCode::none) co_return fail(ClientError::of(code));
+  const std::size_t problems_before = results_.problems.size();
+  handle_response(node, response->value, response->frame);
+  if (response->value.session_id == 0) {
+    session = {.channel = *channel};
+  } else {
+    session.id = response->value.session_id;
+    session.epoch = session.epoch == last_session_epoch ? 1 : session.epoch + 1;
+  }
+  co_return results_.problems.size() == problems_before;
+}
+
+void Fetcher::handle_response(NodeId node, const messages::FetchResponse& response, const Slice& frame) {
+  std::map<Uuid, std::string_view> names;
+  for (const auto& [partition, id] : sessions_[node].members) names.try_emplace(id, partition.topic);
+  std::size_t bytes = 0;
+  for (const auto& topic : response.responses) {
+    const std::string name(topic.topic.empty() ? names[topic.topic_id] : topic.topic.view());
+    for (const PartitionData& data : topic.partitions) {
+      const std::size_t bytes_before = bytes;
+      if (data.records) bytes += data.records->size();
+      const auto found = assigned_.find({name, data.partition_index});
+      if (found == assigned_.end()) continue;
+      auto& [partition, state] = *found;
+      // The position or the source changed while the request was in flight.
+      if (state.requested_offset != state.position.offset || state.requested_from != node) continue;
+      if (const api::ErrorCode code = api::error_from_wire(data.error_code); code != api::ErrorCode::none) {
+        handle_error(partition, state, code);
+      } else if (data.preferred_read_replica != no_node) {
+        state.replica = data.preferred_read_replica;
+        state.replica_until = now() + cluster_->options().metadata_age_max;
+      } else {
+        handle_records(partition, state, data, frame, bytes_before);
+      }
+    }
+  }
+}
+
+void Fetcher::handle_error(const GroupPartition& partition, PartitionState& state, api::ErrorCode code) {
+  state.requested_from = no_node;                                // the next request names the partition again
+  if (std::exchange(state.replica, no_node) != no_node) return;  // only the leader's error counts
+  const bool out_of_range = classify(api::ApiKey::fetch, code) == ErrorAction::reset_offset;
+  if (out_of_range && is_leader_outdated(state)) {
+    report(api::ApiKey::fetch, partition, ClientError::of(api::ErrorCode::fenced_leader_epoch));
+  } else if (out_of_range && options_.reset != FetchOptions::Reset::none) {
+    report({FetchProblem::Kind::reset, partition, ClientError::of(code), state.position.offset});
+    state.position = {};
+  } else if (code == api::ErrorCode::corrupt_message) {
+    report({FetchProblem::Kind::corrupt, partition, ClientError::of(code), state.position.offset});
+  } else {
+    report(api::ApiKey::fetch, partition, ClientError::of(code));
+  }
+}
+
+// A position from a later epoch than the leader's suggests that the leader was replaced and does not know it. The wait
+// is limited because the epoch may also stem from another topic or cluster.
+bool Fetcher::is_leader_outdated(PartitionState& state) const {
+  if (!options_.names_leader_epoch || state.requested_epoch == no_epoch ||
+      state.position.epoch <= state.requested_epoch)
+    return false;
+  state.distrust_until = std::min(state.distrust_until, now() + outdated_leader_wait_max);
+  return now() < state.distrust_until;
+}
+
+void Fetcher::handle_records(const GroupPartition& partition, PartitionState& state, const PartitionData& data,
+                             const Slice& frame, std::size_t bytes_before) {
+  FetchedBatches& fetched = results_.fetched.emplace_back();
+  fetched = {.topic = partition.topic,
+             .partition = partition.index,
+             .position = state.position.offset,
+             .high_watermark = data.high_watermark,
+             .log_start = data.log_start_offset,
+             .frame = frame};
+  if (!data.records) return;
+  if (data.aborted_transactions)
+    for (const auto& each : *data.aborted_transactions)
+      fetched.aborted.push_back({each.producer_id, each.first_offset});
+  std::ranges::sort(fetched.aborted, {}, &AbortedTransaction::first_offset);
+  const auto report_corrupt = [&] {
+    report({FetchProblem::Kind::corrupt, partition, ClientError::of(api::ErrorCode::corrupt_message),
+            state.position.offset});
+  };
+  records::BatchScanner scanner(data.records->view());
+  while (const auto batch = scanner.next()) {
+    if (!batch->has_header() || (options_.check_crcs && !batch->view().crc_ok())) return report_corrupt();
+    if (batch->view().last_offset() == INT64_MAX) return report_corrupt();
+    if (batch->view().last_offset() < fetched.position) continue;
+    fetched.batches.push_back(batch->bytes);
+    state.position = position_after(batch->view());
+    state.validated_in = state.requested_epoch;
+  }
+  // A broker may cut off the last batch, but always sends the first batch of a response whole (KIP-74).
+  const bool may_be_cut_off = scanner.end() == records::ScanEnd::truncated && bytes_before + scanner.position() > 0;
+  if (scanner.end() != records::ScanEnd::clean && !may_be_cut_off) report_corrupt();
+}
+
+}  // namespace highwater::client

@@ -1,0 +1,48 @@
+// Conversions between the public types of the consumer and those of client/consumer.
+#pragma once
+
+#include <highwater/client.h>
+
+#include <deque>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/consumer/assignor.h"
+#include "client/consumer/fetch_buffer.h"
+#include "client/library/partitions.h"
+
+namespace highwater::kafka {
+
+Error to_program(const client::ConsumerError& error);
+Result<void> to_program(const client::ConsumerResult<void>& result);
+Result<Offsets> to_program(const client::ConsumerResult<std::map<client::GroupPartition, Offset>>& offsets);
+template <class Number>
+Result<Number> to_program(const client::ConsumerResult<Number>& result) {
+  if (!result) return std::unexpected(to_program(result.error()));
+  return *result;
+}
+client::OffsetsToCommit offsets_to_commit(const Offsets& offsets);
+Result<client::Assignors> adapt_assignors(const std::vector<Assignor>& assignors);
+Instant poll_deadline(Milliseconds limit);
+
+// Collects the records of one poll() and owns what their views point to. Only decompressed records are copied.
+struct RecordsMemory final : client::RecordSink {
+  void begin(const client::FetchedBatches& source) override;
+  bool accept(const client::FetchedBatches& source, const client::FetchedRecord& record) override;
+
+  std::vector<Received> records;
+
+ private:
+  std::string_view copy(ByteView bytes);
+
+  std::vector<Slice> frames_;
+  std::vector<Slice> copies_;
+  std::size_t copy_left_ = 0;  // free bytes in the last of copies_
+  std::deque<std::vector<Header>> headers_;
+  std::deque<std::string> topics_;
+  std::string_view topic_;  // of the current source; empty before its first record
+  bool has_frame_ = false;  // of the current source
+};
+
+}  // namespace highwater::kafka
