@@ -45,3 +45,10 @@ add_test(NAME hostile_long_requests COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/ho
 set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200)
 add_custom_target(blackbox_programs)
 add_dependencies(blackbox_programs highwater highwater_client endurance flood)
+
+# Programs on the public client that consuming_test.py and transfer_test.py run.
+add_executable(consumer_api blackbox/consumer_api.cc)
+target_link_libraries(consumer_api PRIVATE client_library doctest_main)
+add_executable(transfer_example ${CMAKE_SOURCE_DIR}/examples/transfer.cc)
+target_link_libraries(transfer_example PRIVATE client_library)
+add_dependencies(blackbox_programs consumer_api transfer_example)

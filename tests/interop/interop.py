@@ -29,6 +29,7 @@ import connect  # noqa: E402
 import corpus as corpora  # noqa: E402
 import foreign_brokers  # noqa: E402
 import leftovers  # noqa: E402
+import mixed_assignors  # noqa: E402
 import mixed_brokers  # noqa: E402
 import mixed_quorum  # noqa: E402
 import old_broker as old_brokers  # noqa: E402
@@ -322,6 +323,7 @@ def run_alone(arguments, apache, folder):
         ("voters that come and go", join),
         ("node by node", take_over),
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
+        ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("words", count_words),
         ("lines", copy_lines),
     )
