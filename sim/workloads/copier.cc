@@ -131,7 +131,7 @@ class CopyVerifier final : public io::sim::Program, private client::RecordSink {
     Copying& copying = client_.workload().copying;
     while (!copying.has_topic) {
       co_await client_.pause(1, 200);
-      client::NewTopic topic{.name = copies_topic, .partitions = 1};
+      client::admin::NewTopic topic{.name = copies_topic, .partitions = 1};
       co_await client_.create(std::move(topic));
       const TopicSight sight = co_await client_.look_at(copies_topic);
       copying.has_topic = sight.exists();

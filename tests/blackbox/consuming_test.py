@@ -9,9 +9,9 @@ import unittest
 
 from harness import BINARY, NodeTest, run
 
-from clusters import Cluster, placements_of
+from clusters import Cluster, placement_of, placements_of
 from group_client import DESCRIBE, FETCH, Speaker, commit
-from kafka_wire import Connection, produce_when_led, record_batch
+from kafka_wire import Connection, record_batch
 from servers import Process
 from txn_client import Producer
 from waiting import PATIENCE, until
@@ -27,9 +27,9 @@ def numbers(*bounds):
 class ConsumingTest(NodeTest):
     port = 0
 
-    def write(self, topic, values, partition=0, port=None):
+    def write(self, topic, values, port=None):
         with Connection(port or self.port) as connection:
-            produce_when_led(connection, topic, partition, [value.encode() for value in values])
+            until(PATIENCE, f"a write to {topic}", lambda: connection.produce(topic, 0, [value.encode() for value in values])[0] == 0)
 
     def console(self, words, **settings):
         self.begun += 1
@@ -81,7 +81,7 @@ class OneNode(ConsumingTest):
                                     group_protocol=protocol)
             cases.append((producer, commits, consumer, expected))
         for producer, commits, consumer, expected in cases:
-            self.assertIn("unstable offsets", until(PATIENCE, "the reason for waiting", lambda consumer=consumer: consumer.output))
+            self.assertIn("offsets pending", until(PATIENCE, "the reason for waiting", lambda consumer=consumer: consumer.output))
             self.assertEqual(producer.end(commits), 0)
             self.assertEqual(self.values(consumer), expected)
 
@@ -183,7 +183,8 @@ class ThreeBrokers(ConsumingTest):
     def test_a_group_skips_nothing_after_an_unclean_election(self):
         self.cluster.create_topic("__consumer_offsets", [[1]])
         self.cluster.create_topic("orders", [[2, 3]])
-        self.write("orders", numbers(5), port=self.nodes[2].port)
+        until(PATIENCE, "two replicas in sync", lambda: len(placement_of(self.cluster, "orders").in_sync) == 2)
+        self.write("orders", numbers(5), port=self.nodes[placement_of(self.cluster, "orders").leader].port)
         self.nodes[3].stop()
         self.write("orders", numbers(5, 10), port=self.nodes[2].port)
         self.assertEqual(self.consume("orders", "-g", "g", "-c", "10").stdout.split(), numbers(10))

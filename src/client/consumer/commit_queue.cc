@@ -13,12 +13,16 @@ CommitQueue::CommitQueue(GroupCoordinator& coordinator, Owner& owner, Duration b
       backoff_(backoff),
       sender_(reactor_->ready()) {}
 
-io::Future<ConsumerResult<void>> CommitQueue::commit(OffsetsToCommit offsets, Instant deadline) {
+io::Future<ConsumerResult<void>> CommitQueue::commit(OffsetsToCommit offsets, Instant deadline,
+                                                     UnknownTopic unknown_topic) {
   auto [promise, future] = reactor_->make_future<ConsumerResult<void>>();
   if (pending_.size() >= pending_max && !offsets.empty()) {
     promise.complete(std::unexpected(ConsumerError::of(ClientError::of(link::LinkError::busy), "Committing offsets")));
   } else {
-    pending_.push_back({.remaining = std::move(offsets), .deadline = deadline, .promise = std::move(promise)});
+    pending_.push_back({.remaining = std::move(offsets),
+                        .deadline = deadline,
+                        .unknown_topic = unknown_topic,
+                        .promise = std::move(promise)});
     if (sender_.size() == 0) sender_.spawn(run());
   }
   return std::move(future);
@@ -56,6 +60,8 @@ io::Task<bool> CommitQueue::send() {
         owner_->on_committed(partition, merged.at(partition).offset);
         return true;
       }
+      if (commit.unknown_topic == UnknownTopic::skip && error.is(api::ErrorCode::unknown_topic_or_partition))
+        return true;
       const bool may_retry =
           is_retriable(action) || (action == ErrorAction::rejoin && owner_->may_retry_commit(partition, identity));
       if (may_retry && reactor_->now() < commit.deadline) return false;

@@ -15,6 +15,9 @@ class CommitQueue {
  public:
   static constexpr std::size_t pending_max = 10'000;
 
+  // A topic that the coordinator does not know is either very new or deleted.
+  enum class UnknownTopic : std::uint8_t { retry, skip };
+
   class Owner {
    public:
     virtual MemberIdentity identity() const = 0;
@@ -31,7 +34,7 @@ class CommitQueue {
 
   // Futures complete in the order of the calls, so an empty commit waits for all earlier ones. No retry starts after
   // the deadline.
-  io::Future<ConsumerResult<void>> commit(OffsetsToCommit offsets, Instant deadline);
+  io::Future<ConsumerResult<void>> commit(OffsetsToCommit offsets, Instant deadline, UnknownTopic unknown_topic);
   // Nothing that is queued now will be sent again.
   void fail_pending(const ClientError& error);
 
@@ -39,6 +42,7 @@ class CommitQueue {
   struct Commit {
     OffsetsToCommit remaining;
     Instant deadline;
+    UnknownTopic unknown_topic;
     std::optional<ClientError> error;
     io::Promise<ConsumerResult<void>> promise;
   };

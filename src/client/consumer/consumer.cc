@@ -93,6 +93,9 @@ io::Task<ConsumerEvent> Consumer::take_event() {
 void Consumer::acknowledge_event() {
   if (!unacknowledged_) return;
   if (unacknowledged_->kind != ConsumerEvent::Kind::assigned) remove_partitions(unacknowledged_->partitions);
+  // The member rejoins now. Under its new identity these commits would overwrite those of later owners.
+  if (unacknowledged_->kind == ConsumerEvent::Kind::lost)
+    commits_->fail_pending(ClientError::of(api::ErrorCode::unknown_member_id));
   unacknowledged_.reset();
   changed_.notify();
   publish();

@@ -77,18 +77,16 @@ io::Future<ConsumerResult<void>> Consumer::commit(OffsetsToCommit offsets) {
   if (commits_ == nullptr) return io::Future<ConsumerResult<void>>::ready(no_group_error());
   for (auto& [partition, offset] : offsets)
     if (offset.leader_epoch == no_epoch) offset.leader_epoch = buffer_.epoch_at(partition, offset.offset);
-  return commits_->commit(std::move(offsets), now() + options_.call_timeout);
+  return commits_->commit(std::move(offsets), now() + options_.call_timeout, CommitQueue::UnknownTopic::retry);
 }
 
 io::Task<ConsumerResult<void>> Consumer::auto_commit() {
   if (commits_ == nullptr) co_return ConsumerResult<void>{};
   buffer_.mark_processed();
   OffsetsToCommit offsets = options_.auto_commit ? buffer_.uncommitted() : OffsetsToCommit();
-  // A commit for a deleted topic would be retried until the timeout, and hold up the whole group's rebalance.
-  std::erase_if(offsets, [this](const auto& each) {
-    return missing_leader_error(*cluster_, each.first) == api::ErrorCode::unknown_topic_or_partition;
-  });
-  ConsumerResult<void> result = co_await commit(std::move(offsets));
+  // Retrying for a deleted topic would hold up the whole group's rebalance.
+  ConsumerResult<void> result =
+      co_await commits_->commit(std::move(offsets), now() + options_.call_timeout, CommitQueue::UnknownTopic::skip);
   co_return result;
 }
 
@@ -96,7 +94,8 @@ io::Task<void> Consumer::auto_commit_loop() {
   for (;;) {
     co_await reactor_->sleep_until(now() + options_.auto_commit_interval);
     // One attempt, since the next interval has newer offsets.
-    const ConsumerResult<void> result = co_await commits_->commit(buffer_.uncommitted(), now());
+    const ConsumerResult<void> result =
+        co_await commits_->commit(buffer_.uncommitted(), now(), CommitQueue::UnknownTopic::skip);
     if (!result) transient_errors_[Activity::commit] = result.error();
   }
 }

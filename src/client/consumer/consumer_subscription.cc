@@ -125,7 +125,7 @@ io::Task<void> Consumer::membership_loop() {
     GroupChange change = co_await member_->step();
     is_stepping_ = false;
     queue_rebalance(ConsumerEvent::Kind::lost, std::move(change.lost));
-    queue_rebalance(ConsumerEvent::Kind::revoked, std::move(change.revoked));
+    queue_rebalance(ConsumerEvent::Kind::revoked, change.revoked);
     queue_rebalance(ConsumerEvent::Kind::assigned, std::move(change.added));
     transient_errors_.erase(Activity::membership);
     if (change.error) {
@@ -134,12 +134,13 @@ io::Task<void> Consumer::membership_loop() {
     }
     if (fatal_error_) co_return;
     co_await wait_for_application();
+    // Its last asynchronous commits have to arrive before the partitions are released.
+    if (!change.revoked.empty()) (void)co_await commit(OffsetsToCommit());
   }
 }
 
 void Consumer::queue_rebalance(ConsumerEvent::Kind kind, GroupPartitions partitions) {
   if (partitions.empty()) return;
-  if (kind == ConsumerEvent::Kind::lost) commits_->fail_pending(ClientError::of(api::ErrorCode::unknown_member_id));
   rebalances_.push_back({.kind = kind, .partitions = std::move(partitions)});
   publish();
 }
