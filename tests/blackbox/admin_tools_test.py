@@ -148,7 +148,8 @@ class BrokerDown(ToolTest):
         cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}))
         self.port = cluster.nodes[1].port
         cluster.create_topic("__consumer_offsets", [[1]] * 50)
-        cluster.create_topic("split", [[1], [2], [1, 2]])
+        cluster.create_topic("split", [[1], [2], [1]])
+        cluster.create_topic("mirrored", [[1, 2]])
         self.write("split", [b"x"] * 4)
         self.groups("--reset-offsets", "--group", "g", "--topic", "split:0,1", "--to-earliest", "--execute")
         cluster.nodes[2].kill()
@@ -166,7 +167,7 @@ class BrokerDown(ToolTest):
         plan = self.file("delete.json", json.dumps({"partitions": [{"topic": "split", "partition": index, "offset": -1} for index in (0, 1)]}))
         self.assertRegex(self.tool("delete-records", "--offset-json-file", plan).stdout, "split-0\tlow_watermark: 4\n.*split-1\terror: .*no leader")
 
-        plan = self.file("plan.json", json.dumps({"partitions": [{"topic": "split", "partition": 2, "replicas": [1]}]}))
+        plan = self.file("plan.json", json.dumps({"partitions": [{"topic": "mirrored", "partition": 0, "replicas": [1]}]}))
         moved = self.tool("reassign-partitions", "--execute", "--throttle", "654321", "--reassignment-json-file", plan)
         self.assertIn("Successfully started", moved.stdout)
         self.assertIn("Broker 2 is not running", moved.stderr)
