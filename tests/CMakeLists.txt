@@ -46,9 +46,11 @@ set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABE
 add_custom_target(blackbox_programs)
 add_dependencies(blackbox_programs highwater highwater_client endurance flood)
 
-# Programs on the public client that consuming_test.py and transfer_test.py run.
+# Programs on the public client that the black-box tests run.
+add_executable(admin_api blackbox/admin_api.cc)
+target_link_libraries(admin_api PRIVATE client_library doctest_main)
 add_executable(consumer_api blackbox/consumer_api.cc)
 target_link_libraries(consumer_api PRIVATE client_library doctest_main)
 add_executable(transfer_example ${CMAKE_SOURCE_DIR}/examples/transfer.cc)
 target_link_libraries(transfer_example PRIVATE client_library)
-add_dependencies(blackbox_programs consumer_api transfer_example)
+add_dependencies(blackbox_programs admin_api consumer_api transfer_example)

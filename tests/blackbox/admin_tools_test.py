@@ -10,8 +10,10 @@ import unittest
 from harness import BINARY, NodeTest
 
 import group_client
+import txn_client
 from clusters import Cluster, placements_of
 from kafka_wire import Connection, produce_when_led
+from servers import free_port
 from waiting import PATIENCE, until
 
 LONG = "net.example.shipping.parcels.scanned.v2"
@@ -75,6 +77,7 @@ class OneNode(ToolTest):
         self.reset("parcels,0,1", "--execute")
         for row, cause in (("h,parcles,0,2", "topic 'parcles' does not exist"), ("h,parcels,5,2", "topic 'parcels' has no partition 5"),
                            ("h,parcels,0,1,500", "expected 4 fields"), ("h,parcels,0,1.5E+3", "'1.5E+3' is not an offset"),
+                           (f"h,{'x' * 40_000},0,2", "a field is longer"),
                            ("g,parcels,0,8", "parcels-0 has another offset on line 1"), ('"h,parcels,0,2', "a quote is never closed")):
             self.assertIn(f"offsets.csv, line 3: {cause}", self.reset(f"g,parcels,0,7\n\n{row}\n", "--group", "h", "--execute"))
             self.assertEqual(self.committed("g"), [1])
@@ -110,8 +113,20 @@ class OneNode(ToolTest):
             return self.tool("delete-records", "--offset-json-file", self.file("delete.json", json.dumps(plan)), status=status)
 
         self.assertRegex(delete(("parcles", 0), status=0).stdout, "parcles-0\terror: .*UnknownTopicOrPartition")
+        self.assertIn("is longer", delete((LONG, 0), ("x" * 40_000, 0), status=1).stderr)
         self.assertIn("out of range", delete((LONG, 0), ("parcels", 2**32), status=1).stderr)
         self.assertEqual(self.tool("get-offsets", "--time", "earliest").stdout.split(), [f"{LONG}:0:0", "parcels:0:0"])
+
+    def test_the_library_administers_while_an_offset_is_pending(self):
+        speaker = group_client.Speaker(self.port)
+        self.addCleanup(speaker.close)
+        group_client.commit(speaker, "pending", {"parcels": {0: 2}})
+        producer = txn_client.Producer(speaker, "copier", joins=True)
+        self.assertEqual((producer.begin(600_000), producer.put_offset("pending", "parcels", 0, 5)), (0, 0))
+        self.assertEqual(self.committed("pending"), [2])
+        done = subprocess.run([os.path.join(os.path.dirname(BINARY), "admin_api")], capture_output=True, text=True, timeout=PATIENCE,
+                              env=os.environ | {"BOOTSTRAP_SERVERS": f"127.0.0.1:{self.port}"})
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def formatted(self, topic, formatter):
         count = self.tool("get-offsets", "--topic", topic).stdout.strip().split(":")[-1]
@@ -144,6 +159,15 @@ class OneNode(ToolTest):
 
 
 class BrokerDown(ToolTest):
+    def test_a_broker_that_advertises_a_closed_port_is_named(self):
+        self.port = free_port()
+        self.begin("dev", "--data", self.data, "--port", str(self.port),
+                   "--override", f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}").wait_ready()
+        self.tool("topic", "create", "parcels")
+        until(PATIENCE, "the topic", lambda: "parcels" in self.tool("topics", "--list").stdout)
+        for verb in ("topic", "group"):
+            self.refused(self.tool(verb, "list", status=1), 1, "Broker 1", "advertised.listeners")
+
     def test_tools_return_what_the_live_brokers_have(self):
         cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}))
         self.port = cluster.nodes[1].port

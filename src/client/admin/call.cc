@@ -80,7 +80,9 @@ Retry::Retry(Client client, api::ApiKey key)
       backoff_(std::min(client.options.backoff, client.options.backoff_max)) {}
 
 bool Retry::is_retriable(const Error& error) const {
-  return !error.is_final && client::is_retriable(classify(key_, error.cause));
+  // Any call may meet this code in the Metadata request that finds its node.
+  const api::ApiKey key = error.is(api::ErrorCode::rebootstrap_required) ? api::ApiKey::metadata : key_;
+  return !error.is_final && client::is_retriable(classify(key, error.cause));
 }
 
 io::Task<bool> Retry::wait(Error error) {
@@ -95,8 +97,10 @@ io::Task<bool> Retry::wait(Error error) {
   ++retries_;
   backoff_ = std::min(backoff_ * 2, client_.options.backoff_max);
   attempt_start_ = next;
-  // The node may have a new address. If the refresh fails, the next attempt reports why.
-  if (!error.from_broker() && error.node != no_node) co_await refresh_nodes(client_);
+  // The node may have a new address, or may have sent the client back to the bootstrap list. If the refresh fails, the
+  // next attempt reports why.
+  const bool lost_node = !error.from_broker() && error.node != no_node;
+  if (lost_node || error.is(api::ErrorCode::rebootstrap_required)) co_await refresh_nodes(client_);
   co_return true;
 }
 

@@ -119,6 +119,19 @@ TEST_CASE("an offset that is pending in a transaction is awaited and never repor
   CHECK(test.wait(list_group_offsets({&test.cluster()}, "g", Stability::required)).value().at({"t", 0}).offset == 42);
 }
 
+TEST_CASE("a call returns to the bootstrap list when a broker demands it") {
+  ScriptedCluster test({});
+  REQUIRE(test.wait(test.cluster().refresh({})).has_value());
+  test.cluster().disconnect();
+  REQUIRE(test.wait(test.cluster().channel(1)).has_value());
+  test.on<messages::MetadataRequest>([&test](const auto& request) {
+    auto response = test.metadata(request);
+    if (test.last_host == "broker") response.error_code = api::wire_code(ErrorCode::rebootstrap_required);
+    return response;
+  });
+  CHECK(test.wait(fetch_metadata({&test.cluster()}, TopicNames{"t"})).has_value());
+}
+
 TEST_CASE("every password gets its own salt") {
   const ScramChange first = scram_password(crypto::ScramMechanism::sha_256, "pencil", 2);
   CHECK(first.salt.size() >= 16);

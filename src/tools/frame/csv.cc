@@ -40,6 +40,8 @@ class CsvParser {
       do {
         Outcome<std::string> next = field();
         if (!next) return std::unexpected(next.error());
+        if (next->size() > csv_field_bytes_max)
+          return csv_error(path_, row.line, fmt::format("a field is longer than {} bytes", csv_field_bytes_max));
         row.fields.push_back(std::move(*next));
       } while (!rest_.empty() && take() == delimiter_);
       while (!row.fields.empty() && row.fields.back().empty()) row.fields.pop_back();

@@ -11,6 +11,8 @@
 
 namespace highwater::tools {
 
+inline constexpr std::size_t csv_field_bytes_max = 32'767;  // the longest string of Kafka's protocol
+
 struct CsvRow {
   std::size_t line = 0;             // where the row starts, from 1
   std::vector<std::string> fields;  // without empty fields at the end; at least one

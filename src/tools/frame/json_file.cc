@@ -168,6 +168,8 @@ std::span<const JsonValue> JsonFile::list(const JsonValue& value) {
 }
 
 std::string JsonFile::text(const JsonValue& value) {
+  if (value.text.size() > text_bytes_max)
+    refuse(value.position, fmt::format("this string is longer than {} bytes", text_bytes_max));
   return expect(value, JsonValue::Type::string, "a string") ? value.text : "";
 }
 

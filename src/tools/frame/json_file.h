@@ -28,6 +28,7 @@ struct JsonValue {
 // The accessors record the first error and return an empty value, so a caller reads on and checks status() once.
 class JsonFile {
  public:
+  static constexpr std::size_t text_bytes_max = 32'767;  // the longest string of Kafka's protocol
   static constexpr std::size_t depth_max = 64;
   static constexpr std::size_t values_max = 5'000'000;
 
