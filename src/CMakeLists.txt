@@ -74,7 +74,7 @@ highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/me
   machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
   TEST_DEPS io/sim engine/test_node)
 highwater_room(server/network DEPS foundation/base foundation/wire protocol/api protocol/messages machines/metadata
-  machines/quota io engine/routing engine/metadata_log
+  machines/quota machines/access machines/controller io engine/routing engine/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
   machines/metadata machines/controller machines/txn io engine/replica_manager engine/membership engine/coordination server/network

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/quorum/quorum.h"
+#include "node/access_control.h"
 #include "node/listening.h"
 
 namespace highwater::node {
@@ -19,6 +20,9 @@ ControllerListeners::ControllerListeners(Deps deps)
   doors_.metadata_log = &deps.quorum.raft_service();
   doors_.broker_connections = &deps.quorum.broker_connections();
   doors_.log_levels = &deps.log_levels;
+  authorizer_ = make_authorizer(deps.settings, deps.publisher.image(), deps.log, deps.log_levels);
+  doors_.authorizer = authorizer_.get();
+  doors_.quotas = &deps.quotas;
   const auto endpoints = endpoints_of(deps.settings, server::ListenerKind::controller);
   const Logger log =
       deps.log.named("kafka.network.SocketServer",

@@ -2,6 +2,7 @@
 // until everything else has stopped: other nodes can do neither without them. Kafka: ControllerServer.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"
 #include "node/connection_feed.h"
+#include "server/network/authorizer.h"
 #include "server/network/server.h"
 
 namespace highwater {
@@ -30,6 +32,7 @@ class ControllerListeners {
     engine::Cores& cores;
     const configs::BrokerSettings& settings;
     const server::HandlerTable& handlers;
+    server::ClientQuotas& quotas;
     ConnectionFeed& connections;
     engine::MetadataPublisher& publisher;  // of core 0
     engine::Quorum& quorum;
@@ -42,10 +45,15 @@ class ControllerListeners {
   // Binds and serves.
   Result<void> start() { return server_->start(); }
   const std::vector<server::Server::Bound>& bound() const { return server_->bound(); }
+  // From now on ACLs decide; before, only super users are served.
+  void on_metadata_loaded() {
+    if (authorizer_) authorizer_->set_loaded();
+  }
   io::Task<void> stop() { return server_->stop(); }
 
  private:
   engine::ControllerChannel controller_;
+  std::unique_ptr<server::Authorizer> authorizer_;
   server::Doors doors_;
   std::optional<server::Server> server_;  // last: its connections use all of the above
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/quorum/quorum.h"
+#include "node/access_control.h"
 #include "node/follower_settings.h"
 #include "node/listening.h"
 
@@ -85,6 +86,10 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   doors_.belongings = &*fetch_sessions_;
   doors_.topic_creation = &*topic_creation_;
   doors_.log_levels = &deps_.log_levels;
+  authorizer_ = make_authorizer(deps_.settings, publisher_.image(), deps_.log, deps_.log_levels);
+  if (authorizer_) authorizer_->set_loaded();
+  doors_.authorizer = authorizer_.get();
+  doors_.quotas = &deps_.quotas;
 }
 
 void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {

@@ -31,6 +31,7 @@
 #include "node/settings_watch.h"
 #include "server/handlers/fetch_sessions.h"
 #include "server/handlers/topic_creation.h"
+#include "server/network/authorizer.h"
 #include "server/network/server.h"
 
 namespace highwater {
@@ -48,6 +49,7 @@ struct CoreDeps {
   engine::CoreIndex self;
   const configs::BrokerSettings& settings;
   const server::HandlerTable& handlers;
+  server::ClientQuotas& quotas;
   engine::LogDirs& directories;
   engine::CleanerSlots& cleaner_slots;
   ConnectionFeed& connections;
@@ -107,6 +109,7 @@ class CoreRooms {
   std::optional<CoordinationFeed> coordination_feed_;
   std::optional<PartitionFeed> feed_;
   std::optional<SettingsWatch> watch_;  // on core 0
+  std::unique_ptr<server::Authorizer> authorizer_;
   server::Doors doors_;
   std::optional<server::Server> server_;  // last: its connections use all of the above
 };

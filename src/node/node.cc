@@ -13,6 +13,7 @@
 #include "engine/metadata_log/meta_properties.h"
 #include "engine/quorum/quorum.h"
 #include "engine/replica_manager/partition_owner.h"
+#include "node/access_control.h"
 #include "node/checkpoints.h"
 #include "node/clock_watch.h"
 #include "node/connection_feed.h"
@@ -101,6 +102,7 @@ struct Node::Body {
   Logger log;
   engine::Cores cores;
   server::HandlerTable handlers;
+  server::ClientQuotas quotas;
   DirectoryLocks locks;
   engine::NodeIdentity identity;
   Uuid incarnation;
@@ -137,6 +139,7 @@ struct Node::Body {
         log(log_sink, "kafka.server.BrokerServer", fmt::format("[BrokerServer id={}] ", settings.node_id)),
         cores(settings.is_broker ? std::move(deps.reactors) : std::vector{deps.reactors[0]}),
         handlers(server::all_handlers()),
+        quotas(quota_options(settings, deps.precise_clock)),
         exchange(cores),
         log_files(deps.log_files_per_core),
         connections_max(deps.connections_max) {
@@ -256,7 +259,7 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, handlers, *directories, cleaner_slots,
+      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, handlers, quotas, *directories, cleaner_slots,
                                                   *connections, exchange, log_files, log_sink.levels(), log});
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
     });
@@ -298,8 +301,8 @@ void Node::Body::make_quorum() {
 
 // Before the quorum leads: who votes with this node, or follows it, must reach it for that.
 Result<void> Node::Body::serve_controllers() {
-  controller_listeners.emplace(ControllerListeners::Deps{cores, settings, handlers, *connections, publisher(), *quorum,
-                                                         log_sink.levels(), identity.cluster_id, log});
+  controller_listeners.emplace(ControllerListeners::Deps{cores, settings, handlers, quotas, *connections, publisher(),
+                                                         *quorum, log_sink.levels(), identity.cluster_id, log});
   auto serving = controller_listeners->start();
   if (serving) note_bound(controller_listeners->bound());
   return serving;
@@ -488,6 +491,8 @@ io::Task<Result<void>> Node::start() {
   if (done) body.make_quorum();
   if (done && body.settings.is_controller) done = body.serve_controllers();
   if (done) done = co_await body.quorum->start();
+  if (done && body.controller_listeners) body.controller_listeners->on_metadata_loaded();
+  if (done) warn_if_acls_are_ignored(body.settings, *body.publisher().image(), body.log);
   if (done)
     body.partition_alerts.emplace(body.publisher(), body.settings.node_id, body.log.named("state.change.logger"));
   if (done && body.settings.is_broker) done = co_await body.listen();

@@ -28,6 +28,7 @@ struct NodeDeps {
   LogSink& log;
   std::size_t log_files_per_core = 4096;     // open at a time
   std::int32_t connections_max = INT32_MAX;  // for which there are descriptors
+  Instant (*precise_clock)() = nullptr;      // measures request time for quotas; null in the simulator
 };
 
 struct BoundListener {

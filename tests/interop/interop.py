@@ -30,6 +30,7 @@ import corpus as corpora  # noqa: E402
 import foreign_brokers  # noqa: E402
 import leftovers  # noqa: E402
 import mixed_assignors  # noqa: E402
+import mixed_authorization  # noqa: E402
 import mixed_brokers  # noqa: E402
 import mixed_quorum  # noqa: E402
 import old_broker as old_brokers  # noqa: E402
@@ -282,6 +283,7 @@ def start_beside(arguments, apache, folder):
         started.append(Beside(folder, "compacted tables", tables))
         started.append(Beside(folder, "shared group", lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None)))
         started.append(Beside(folder, "raised quorums", raised))
+        started.append(Beside(folder, "authorization", lambda own, log: mixed_authorization.run(arguments.binary, apache, own)))
         started.append(Beside(folder, "brokers of Apache", brokers))
         started.append(Beside(folder, "brokers of both kinds", mixed))
         started.append(Beside(folder, "a lab of three brokers", lab("highwater")))

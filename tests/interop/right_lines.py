@@ -66,7 +66,7 @@ OPEN_TRANSACTIONS = f"""
 {_TRANSACTIONS} describe --transactional-id payments
 """
 
-# Where the node has no such API.
+# Where the node has no authorizer.
 MISSING = f"""
 {_ACLS} --list
 {_ACLS} --add --allow-principal User:alice --topic first

@@ -6,9 +6,6 @@ import re
 MISSING = {
     "SaslHandshake": "security",
     "SaslAuthenticate": "security",
-    "DescribeAcls": "security",
-    "CreateAcls": "security",
-    "DeleteAcls": "security",
     "CreateDelegationToken": "security",
     "RenewDelegationToken": "security",
     "ExpireDelegationToken": "security",

@@ -45,9 +45,10 @@ def assignment(places: Places) -> bytes:
 class Speaker:
     """Any request by field names, over one connection."""
 
-    def __init__(self, port: int, client: str = "tests") -> None:
+    def __init__(self, port: int, client: str = "tests", source: str | None = None) -> None:
+        """`source` is the loopback address to connect from."""
         self.client = client
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
+        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE, None if source is None else (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def close(self) -> None:

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "engine/controller/controller_event.h"
+#include "machines/controller/alter_acls.h"
 #include "machines/controller/register_controller.h"
 #include "protocol/messages/allocate_producer_ids_request.h"
 #include "protocol/messages/allocate_producer_ids_response.h"
@@ -53,6 +54,13 @@ namespace request_dispatch {
 inline auto decide(controller::Controller& controller, const messages::CreateTopicsRequest& request,
                    EventContext& context) {
   return controller.create_topics(request, context.random);
+}
+inline auto decide(controller::Controller& controller, const messages::CreateAclsRequest& request,
+                   EventContext& context) {
+  return controller::create_acls(controller.image(), request, context.random);
+}
+inline auto decide(controller::Controller& controller, const messages::DeleteAclsRequest& request, EventContext&) {
+  return controller::delete_acls(controller.image(), request);
 }
 inline auto decide(controller::Controller& controller, const messages::DeleteTopicsRequest& request, EventContext&) {
   return controller.delete_topics(request);
@@ -157,6 +165,7 @@ inline bool is_expensive(const messages::ElectLeadersRequest& request, const con
 inline bool is_expensive(const messages::ListPartitionReassignmentsRequest& request, const controller::Controller&) {
   return !request.topics.has_value();
 }
+inline bool is_expensive(const messages::DeleteAclsRequest&, const controller::Controller&) { return true; }
 inline bool is_expensive(const messages::UnregisterBrokerRequest&, const controller::Controller&) { return true; }
 inline bool is_expensive(const messages::BrokerRegistrationRequest&, const controller::Controller&) { return true; }
 inline bool is_expensive(const messages::BrokerHeartbeatRequest& request, const controller::Controller& controller) {

@@ -104,6 +104,10 @@ template io::Future<BrokerRegistrationResponse> ControllerChannel::ask(std::shar
                                                                        ControllerCaller);
 template io::Future<ControllerRegistrationResponse> ControllerChannel::ask(
     std::shared_ptr<const ControllerRegistrationRequest>, ControllerCaller);
+template io::Future<CreateAclsResponse> ControllerChannel::ask(std::shared_ptr<const CreateAclsRequest>,
+                                                               ControllerCaller);
+template io::Future<DeleteAclsResponse> ControllerChannel::ask(std::shared_ptr<const DeleteAclsRequest>,
+                                                               ControllerCaller);
 template io::Future<CreatePartitionsResponse> ControllerChannel::ask(std::shared_ptr<const CreatePartitionsRequest>,
                                                                      ControllerCaller);
 template io::Future<CreateTopicsResponse> ControllerChannel::ask(std::shared_ptr<const CreateTopicsRequest>,

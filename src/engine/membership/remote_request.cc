@@ -8,11 +8,13 @@
 
 namespace highwater::engine {
 
-std::vector<std::uint8_t> principal_bytes(std::string_view principal) {
+std::vector<std::uint8_t> principal_bytes(const ControllerCaller& caller) {
+  const std::string_view principal = caller.principal;
   const std::size_t colon = std::min(principal.find(':'), principal.size());
   messages::DefaultPrincipalData data;
   data.type = principal.substr(0, colon);
   data.name = principal.substr(std::min(colon + 1, principal.size()));
+  data.token_authenticated = caller.token_authenticated;
   wire::Writer writer;
   writer.i16(messages::DefaultPrincipalData::highest_version);
   encode(writer, data, messages::DefaultPrincipalData::highest_version);

@@ -24,8 +24,8 @@
 
 namespace highwater::engine {
 
-// Encodes "Type:name" as a version followed by DefaultPrincipalData, like Kafka's default principal serde.
-std::vector<std::uint8_t> principal_bytes(std::string_view principal);
+// Encodes the principal as a version followed by DefaultPrincipalData, like Kafka's default principal serde.
+std::vector<std::uint8_t> principal_bytes(const ControllerCaller& caller);
 // Encodes a numeric address in 4 or 16 bytes. Anything else becomes the loopback address.
 std::vector<std::uint8_t> address_bytes(const std::string& address);
 
@@ -78,7 +78,7 @@ class RemoteRequest : public ControllerRequest {
 
   io::Task<Outcome> send_in_envelope(std::shared_ptr<link::Channel> channel) {
     const std::int16_t highest = Request::latest_unstable ? Request::highest_version - 1 : Request::highest_version;
-    const auto version = channel->version_of(key, Request::lowest_version, highest);
+    const auto version = channel->version_of(key, Request::lowest_version, std::min(highest, caller_.version_max));
     if (!version.has_value() || !representable(*request_, *version)) co_return failed(link::LinkError::unsupported);
     wire::Writer inner;
     encode(inner,
@@ -90,7 +90,7 @@ class RemoteRequest : public ControllerRequest {
     encode(inner, *request_, *version);
     messages::EnvelopeRequest envelope;
     envelope.request_data = wire::Blob(inner.flatten());
-    envelope.request_principal = wire::Blob(principal_bytes(caller_.principal));
+    envelope.request_principal = wire::Blob(principal_bytes(caller_));
     envelope.client_host_address = wire::Blob(address_bytes(caller_.client_address));
     const link::CallOptions options;
     auto received = co_await link::call<messages::EnvelopeResponse>(std::move(channel), std::move(envelope), options);
@@ -98,7 +98,12 @@ class RemoteRequest : public ControllerRequest {
     const Opened opened = open_envelope(received->value, key, *version);
     if (!opened.has_value()) {
       if (opened.error() == api::ErrorCode::not_controller) co_return Outcome::retry;
-      reject({opened.error(), std::nullopt});
+      // It is this broker that lacks a right, not the client.
+      if (opened.error() == api::ErrorCode::cluster_authorization_failed) {
+        reject({api::ErrorCode::unknown_server_error, "The broker lacks CLUSTER_ACTION at the controller."});
+      } else {
+        reject({opened.error(), std::nullopt});
+      }
       co_return Outcome::done;
     }
     wire::Reader reader(*opened);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "machines/configs/authorizer_settings.h"
 #include "machines/configs/coordinator_rules.h"
 #include "machines/configs/dynamic_limits.h"
 #include "machines/configs/endpoints.h"
@@ -197,8 +198,8 @@ struct Refused {
 };
 
 constexpr Refused refused_classes[] = {
-    {"authorizer.class.name", "has no authorizer yet",
-     "everybody who can connect could do everything, whatever ACLs say"},
+    {"authorizer.class.name", "has only org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+     "without it everybody who can connect could do everything, whatever ACLs say"},
     {"create.topic.policy.class.name", "loads no policies", "every topic that it forbids could be created"},
     {"alter.config.policy.class.name", "loads no policies", "every change that it forbids could be made"},
     {"client.quota.callback.class", "loads no callbacks", "its quotas would hold nobody back"},
@@ -206,11 +207,8 @@ constexpr Refused refused_classes[] = {
 };
 
 Result<void> check_unbuilt(const ConfigReader& config) {
-  for (const auto& [key, missing, danger] : refused_classes)
-    if (const std::string name = config.text(key); !name.empty() && !is_default(*find_config(Scope::broker, key), name))
-      return failure(
-          fmt::format("{} asks for {}, but this version of Highwater {}: {}. Take the key out to run the node so", key,
-                      name, missing, danger));
+  for (const Refused& refused : refused_classes)
+    if (auto checked = check_class(refused.key, config.text(refused.key)); !checked) return checked;
   return require(
       !config.boolean("remote.log.storage.system.enable"),
       "remote.log.storage.system.enable asks for tiered storage, but this version of Highwater has none yet: "
@@ -229,6 +227,17 @@ Result<void> check_security(const BrokerSettings& settings) {
 }
 
 }  // namespace
+
+Result<void> check_class(std::string_view key, std::string_view name) {
+  const Refused* refused = std::ranges::find(refused_classes, key, &Refused::key);
+  if (refused == std::ranges::end(refused_classes) || name.empty() ||
+      is_default(*find_config(Scope::broker, key), name))
+    return {};
+  if (key == "authorizer.class.name" && name == standard_authorizer) return {};
+  return failure(
+      fmt::format("{} asks for {}, but this version of Highwater {}: {}. Take the key out to run the node so", key,
+                  name, refused->missing, refused->danger));
+}
 
 Result<void> check_rules(const BrokerSettings& settings, const ConfigReader& config) {
   if (auto checked = check_numbers(settings, config); !checked) return checked;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "machines/configs/authorizer_settings.h"
 #include "machines/configs/broker_rules.h"
 #include "machines/configs/config_table.h"
 #include "machines/configs/endpoints.h"
@@ -242,6 +243,7 @@ Result<BrokerSettings> resolve_broker_settings(ConfigMap text) {
   if (!defaults) return std::unexpected(defaults.error());
   settings.topic_defaults = *defaults;
   if (auto checked = check_rules(settings, config); !checked) return std::unexpected(checked.error());
+  if (auto checked = authorizer_settings(text); !checked) return std::unexpected(checked.error());
   // Either name stands for both (KafkaConfig.populateSynonyms); whoever reads the text finds both.
   for (const char* name : {"node.id", "broker.id"}) text.try_emplace(name, std::to_string(settings.node_id));
   settings.text = std::move(text);

@@ -11,7 +11,7 @@ using enum DynamicMode;
 using enum Support;
 
 constexpr ConfigKey security_rows[] = {
-    {"authorizer.class.name", string, "", "", low, read_only, not_yet,
+    {"authorizer.class.name", string, "", "", low, read_only, built,
      "Class that decides who may do what; empty allows everything."},
     {"client.quota.callback.class", class_name, nullptr, "", low, read_only, not_yet,
      "Java class that computes client quotas."},
@@ -27,7 +27,7 @@ constexpr ConfigKey security_rows[] = {
      "How long a delegation token can be renewed at all."},
     {"delegation.token.secret.key", password, nullptr, "", medium, read_only, not_yet,
      "Key with which delegation tokens are signed; the same on all nodes."},
-    {"early.start.listeners", list, nullptr, "", high, read_only, not_yet,
+    {"early.start.listeners", list, nullptr, "", high, read_only, built,
      "Listeners that open before the authorizer is ready."},
     {"principal.builder.class", class_name,
      "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", "", medium, per_broker, not_yet,

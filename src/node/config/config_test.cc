@@ -61,7 +61,7 @@ TEST_CASE("unknown keys and keys without effect are warned about, defaults are n
 TEST_CASE("keys of an authorizer are called what they are") {
   const auto warnings = config_warnings({{"super.users", "User:admin"}});
   REQUIRE(warnings.size() == 1);
-  CHECK(warnings[0] == "Configuration 'super.users' is for a plug-in and has no effect yet.");
+  CHECK(warnings[0] == "Configuration 'super.users' has no effect without authorizer.class.name.");
 }
 
 TEST_CASE("overrides win over the file and bad ones name themselves") {

@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "foundation/base/utf8.h"
+#include "machines/configs/authorizer_settings.h"
 #include "machines/configs/config_table.h"
 #include "machines/configs/values.h"
 #include "machines/configs/waiting.h"
@@ -23,8 +24,17 @@ namespace {
 constexpr std::array<std::string_view, 5> plugin_prefixes = {"rsm.config.", "rlmm.config.", "config.providers.",
                                                              "metrics.context.", "listener.name."};
 
-// Keys that Kafka does not know itself and its authorizer does.
-constexpr std::array<std::string_view, 2> authorizer_keys = {"super.users", "allow.everyone.if.no.acl.found"};
+void warn_about_authorizer_key(const std::string& name, const configs::ConfigMap& values,
+                               std::vector<std::string>& warnings) {
+  const std::string& value = values.at(name);
+  if (!configs::has_authorizer(values)) {
+    warnings.push_back(fmt::format("Configuration '{}' has no effect without authorizer.class.name.", name));
+  } else if (name == configs::allow_everyone_key && !configs::parse_boolean(value)) {
+    warnings.push_back(fmt::format("Configuration '{}' is set to '{}', which counts as false.", name, value));
+  } else if (name == configs::super_users_key && (value.contains(",User:") || value.contains(", User:"))) {
+    warnings.push_back("Configuration 'super.users' separates principals with ';': a comma is part of a name.");
+  }
+}
 
 std::string unknown_sentence(const std::string& name) {
   if (name.starts_with("zookeeper."))
@@ -119,13 +129,16 @@ Result<configs::ConfigMap> read_config_file(const std::string& path) {
 }
 
 bool is_plugin_key(std::string_view name) {
-  return std::ranges::find(authorizer_keys, name) != authorizer_keys.end() ||
-         std::ranges::any_of(plugin_prefixes, [name](std::string_view prefix) { return name.starts_with(prefix); });
+  return std::ranges::any_of(plugin_prefixes, [name](std::string_view prefix) { return name.starts_with(prefix); });
 }
 
 std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
   std::vector<std::string> warnings = doubtful_values(values);
   for (const auto& [name, value] : values) {
+    if (configs::is_authorizer_key(name)) {
+      warn_about_authorizer_key(name, values, warnings);
+      continue;
+    }
     const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
     if (key == nullptr) {
       warnings.push_back(is_plugin_key(name)

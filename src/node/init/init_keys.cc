@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "machines/configs/authorizer_settings.h"
+#include "machines/configs/broker_rules.h"
 #include "machines/configs/config_table.h"
 #include "machines/configs/waiting.h"
 #include "node/config/load.h"
@@ -16,6 +18,12 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
                ? KeyVerdict{name, value, KeyFate::ignored, "there is no ZooKeeper since Kafka 4.0"}
                : KeyVerdict{name, value, KeyFate::refused,
                             "there is no ZooKeeper since Kafka 4.0: migrate the cluster to KRaft first"};
+  if (configs::is_authorizer_key(name)) {
+    const auto settings = configs::authorizer_settings(values);
+    if (!settings && name == configs::super_users_key) return {name, value, KeyFate::refused, settings.error().text};
+    if (configs::has_authorizer(values)) return {name, value, KeyFate::acts, ""};
+    return {name, value, KeyFate::ignored, "authorizer.class.name is not set"};
+  }
   if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it is for a plug-in, and plug-ins are Java"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
   return {name, value, KeyFate::ignored,
@@ -29,6 +37,8 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
   const std::string shown = key->sensitive() ? "[hidden]" : value;
   if (auto checked = check_entry(name, value); !checked)
     return {name, shown, KeyFate::refused, key->sensitive() ? "not a value of this key" : checked.error().text};
+  if (auto checked = configs::check_class(name, configs::trim(value)); !checked)
+    return {name, shown, KeyFate::refused, checked.error().text};
   switch (key->support) {
     case configs::Support::built:
       if (name.starts_with("share.coordinator."))

@@ -115,7 +115,10 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   const bool key_refused = std::ranges::find(keys, KeyFate::refused, &KeyVerdict::fate) != keys.end();
   const Result<LoadedConfig> loaded = load_config({{}, arguments.from, {}});
   print_keys(arguments, keys);
-  if (!loaded) fmt::print("  refused  {}\n", loaded.error().text);
+  const auto explains_failure = [&loaded](const KeyVerdict& key) {
+    return key.fate == KeyFate::refused && loaded.error().text.ends_with(key.why);
+  };
+  if (!loaded && std::ranges::none_of(keys, explains_failure)) fmt::print("  refused  {}\n", loaded.error().text);
   if (loaded && !loaded->reading.empty()) fmt::print("How it was read\n  {}\n", fmt::join(loaded->reading, "\n  "));
   const auto names_nothing = [](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && names_directories(key.key);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -24,6 +25,10 @@
 
 namespace highwater::node {
 namespace {
+
+Instant precise_now() {
+  return {std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
+}
 
 // Which nodes make directories that are empty ready by themselves; others fail and say how it is done.
 enum class FormatsEmpty : std::uint8_t { none, whole_cluster, any };
@@ -62,7 +67,7 @@ class NodeProcess final : public SignalListener {
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
         node_(config.settings, NodeDeps{reactors_of(cores), log, log_files_per_core(descriptors, cores.size()),
-                                        connections_max(descriptors)}),
+                                        connections_max(descriptors), precise_now}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 

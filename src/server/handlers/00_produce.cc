@@ -25,6 +25,7 @@
 #include "server/handlers/handlers.h"
 #include "server/handlers/leader_hint.h"
 #include "server/network/dispatch.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -55,7 +56,8 @@ bool is_acks(std::int16_t acks) { return acks >= -1 && acks <= 1; }
 
 bool names_partition(const RequestContext& context, std::string_view topic, std::int32_t partition) {
   const metadata::TopicImage* image = context.image->find_topic(topic);
-  return image != nullptr && image->find_partition(partition) != nullptr;
+  return image != nullptr && image->find_partition(partition) != nullptr &&
+         context.allows(Operation::write, Resource::topic, topic, Audit::quiet);
 }
 
 // Before it looks at topics, Kafka takes the first batch of each partition until it finds a transactional one. One that
@@ -268,7 +270,8 @@ class DirectProduce final : public DirectRequest, private engine::AppendWaiter {
 
  private:
   void on_appended() override { slot_.owner.direct_done(slot_.number); }
-  void refuse(std::string_view why);
+  void refuse(Answer refusal);
+  void charge();
   bool append_here();
   io::Task<void> append_elsewhere();
   void fill(const AnswerIndex& index, const engine::AppendCall::Part& part);
@@ -286,10 +289,12 @@ class DirectProduce final : public DirectRequest, private engine::AppendWaiter {
 };
 
 void DirectProduce::begin() {
+  pipeline::look_up_quotas(context_);
   wire::Reader reader(context_.frame.view().subspan(context_.header.size));
-  if (!decode(reader, context_.version(), request_)) return refuse(reader.error());
-  if (!pipeline::authorise(context_)) return refuse("not allowed");
-  pipeline::charge(context_);
+  if (!decode(reader, context_.version(), request_)) return refuse(pipeline::refuse(context_, reader.error()));
+  if (pipeline::authorize(context_, rule::per_resource) != pipeline::Admission::admitted)
+    return refuse(pipeline::not_ready(context_));
+  if (context_.peer.quotas) charge();
   Planner planner(request_, context_, {response_, call_.parts, indexes_});
   planner.make();
   transaction_ = planner.transaction();
@@ -332,8 +337,17 @@ io::Task<void> DirectProduce::append_elsewhere() {
   on_appended();
 }
 
-void DirectProduce::refuse(std::string_view why) {
-  refusal_ = pipeline::refuse(context_, why);
+// Charged before the append, so that the requests pipelined behind this one already wait.
+void DirectProduce::charge() {
+  if (const QuotaShare* bytes = context_.quota(QuotaType::produce))
+    context_.throttle_for(bytes->record(static_cast<double>(context_.frame.size()), context_.received));
+  if (request_.acks == 0) return context_.exempt_from_request_quota();
+  pipeline::charge(context_);
+  context_.peer.quotas->start_timer(context_.received);  // validation counts toward the next request
+}
+
+void DirectProduce::refuse(Answer refusal) {
+  refusal_ = std::move(refusal);
   slot_.owner.direct_done(slot_.number);
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/metadata_log/metadata_publisher.h"
 #include "engine/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
@@ -88,25 +89,34 @@ struct Plan {
   std::vector<engine::ReadPart> parts;
 };
 
-ErrorCode check(const FetchPartitionWish& wish, Naming naming, const metadata::TopicImage* topic, bool from_replica,
+// A follower needs CLUSTER_ACTION and no right on the topics.
+enum class FetchRole : std::uint8_t { consumer, follower, denied_follower };
+
+FetchRole role_of(NodeId replica, const RequestContext& context) {
+  if (replica < 0) return FetchRole::consumer;
+  return context.allows(Operation::cluster_action, Resource::cluster, cluster_resource) ? FetchRole::follower
+                                                                                        : FetchRole::denied_follower;
+}
+
+ErrorCode check(const FetchPartitionWish& wish, Naming naming, const metadata::TopicImage* topic, FetchRole role,
                 const RequestContext& context) {
+  if (role == FetchRole::denied_follower) return ErrorCode::topic_authorization_failed;
   if (topic == nullptr && naming == Naming::by_id) return ErrorCode::unknown_topic_id;
   const std::string_view name = topic != nullptr ? std::string_view(topic->name) : std::string_view(wish.key.name);
-  const bool allowed = from_replica ? context.allows(Operation::cluster_action, Resource::cluster, cluster_resource)
-                                    : context.allows(Operation::read, Resource::topic, name);
-  if (!allowed) return ErrorCode::topic_authorization_failed;
+  if (role == FetchRole::consumer && !context.allows(Operation::read, Resource::topic, name))
+    return ErrorCode::topic_authorization_failed;
   const bool exists = topic != nullptr && topic->find_partition(wish.key.partition) != nullptr;
   return exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
-Plan plan(const std::vector<FetchPartitionWish>& wishes, Naming naming, NodeId replica, const RequestContext& context) {
+Plan plan(const std::vector<FetchPartitionWish>& wishes, Naming naming, FetchRole role, const RequestContext& context) {
   Plan plan;
   plan.parts.reserve(wishes.size());
   plan.asked.reserve(wishes.size());
   for (const FetchPartitionWish& wish : wishes) {
     const metadata::TopicImage* topic = naming == Naming::by_id ? context.image->find_topic(wish.key.topic_id)
                                                                 : context.image->find_topic(wish.key.name);
-    const ErrorCode error = check(wish, naming, topic, replica >= 0, context);
+    const ErrorCode error = check(wish, naming, topic, role, context);
     if (error != ErrorCode::none) {
       plan.failed.push_back({&wish, {}, error});
       continue;
@@ -128,7 +138,12 @@ bool knows_isolation(const FetchRequest& request) {
 }
 
 engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, const RequestContext& context) {
-  const std::size_t max_bytes = size_of(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes));
+  std::size_t max_bytes = size_of(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes));
+  if (const QuotaShare* bytes = context.quota(QuotaType::fetch); bytes != nullptr && replica < 0) {
+    // At least one byte, or a consumer at the end of the log would not wait.
+    max_bytes = std::min(max_bytes,
+                         static_cast<std::size_t>(std::clamp<double>(bytes->headroom(context.received), 1, INT32_MAX)));
+  }
   // A replica gets all there is, whatever it asks for.
   const bool knows_followers = replica < 0 && api::fetch_knows_followers(context.version());
   const bool only_committed = request.isolation_level == read_committed_level && replica < 0;
@@ -257,6 +272,33 @@ class Answering {
   const FetchKey* last_key_ = nullptr;
 };
 
+// A right that was revoked while the fetch waited takes effect on its response.
+void drop_revoked(const Plan& work, NodeId replica, std::vector<engine::ReadOutcome>& outcomes,
+                  const RequestContext& context) {
+  if (context.image->acl_index().is_same_as(context.doors.metadata->image()->acl_index())) return;
+  const FetchRole role = role_of(replica, context);
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const auto& [topic_id, index] = work.asked[i].partition;
+    const ErrorCode error =
+        check(*work.asked[i].wish, Naming::by_id, context.image->find_topic(topic_id), role, context);
+    if (error == ErrorCode::none) continue;
+    outcomes[i] = {};
+    outcomes[i].error = error;
+  }
+}
+
+// False if the records exceed the fetch quota. The client then gets an empty response and pays nothing.
+bool charge_records(const std::vector<engine::ReadOutcome>& outcomes, RequestContext& context) {
+  const QuotaShare* quota = context.quota(QuotaType::fetch);
+  if (quota == nullptr) return true;
+  std::size_t bytes = 0;
+  for (const engine::ReadOutcome& outcome : outcomes) bytes += outcome.size();
+  if (bytes == 0) return true;
+  const Duration pause = quota->try_record(static_cast<double>(bytes), context.doors.reactor->now());
+  context.throttle_for(pause);
+  return pause == Duration{};
+}
+
 FetchResponse failed(ErrorCode error, std::int32_t session_id) {
   FetchResponse response;
   response.error_code = api::wire_code(error);
@@ -298,7 +340,9 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
   const std::vector<FetchPartitionWish> wishes = session == nullptr ? wanted.wishes : session->wishes();
 
   const NodeId replica = replica_of(request, context.version());
-  Plan work = plan(wishes, wanted.naming, replica, context);
+  const FetchRole role = role_of(replica, context);
+  if (role == FetchRole::follower) context.exempt_from_request_quota();
+  Plan work = plan(wishes, wanted.naming, role, context);
   std::vector<engine::ReadOutcome> outcomes;
   if (!work.parts.empty()) {
     if (!knows_isolation(request)) co_return failed_inside(request, context.version());
@@ -316,10 +360,13 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
     session = sessions.find(session_id, FetchSessions::epoch_after(wanted.epoch));
     if (session == nullptr) co_return failed(ErrorCode::invalid_fetch_session_epoch, session_id);
   }
+  if (context.doors.authorizer != nullptr) drop_revoked(work, replica, outcomes, context);
+  if (role == FetchRole::consumer && !charge_records(outcomes, context)) co_return failed(ErrorCode::none, session_id);
   Answering answering(request, wanted, session, context);
   for (std::size_t i = 0; i < outcomes.size(); ++i) answering.add(work.asked[i], std::move(outcomes[i]));
   for (const Asked& asked : work.failed) answering.add_failed(asked);
-  co_return answering.finish(replica >= 0 ? FetchSession::Owner::replica : FetchSession::Owner::consumer);
+  co_return answering.finish(role == FetchRole::follower ? FetchSession::Owner::replica
+                                                         : FetchSession::Owner::consumer);
 }
 
 }  // namespace highwater::server

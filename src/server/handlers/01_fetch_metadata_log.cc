@@ -14,11 +14,6 @@ using messages::FetchRequest;
 using messages::FetchResponse;
 
 io::Task<FetchResponse> fetch_metadata_log(const FetchRequest& request, RequestContext& context) {
-  if (!context.allows(Operation::cluster_action, Resource::cluster, cluster_resource)) {
-    FetchResponse refused;
-    refused.error_code = api::wire_code(api::ErrorCode::cluster_authorization_failed);
-    co_return refused;
-  }
   const NodeId follower = std::max(request.replica_id, request.replica_state.replica_id);
   if (follower >= 0) note_broker(context, follower);
   auto response = co_await context.doors.metadata_log->fetch(request, log_caller(context));

@@ -47,7 +47,7 @@ class Answering {
         context_(context),
         image_(*context.image),
         cluster_(image_, context.listener()),
-        pace_(*context.doors.reactor) {}
+        pace_(context) {}
 
   // Looks at the topics that are wanted.
   io::Task<void> look() {
@@ -148,7 +148,7 @@ class Answering {
     const bool may_create =
         context_.doors.settings->topics.auto_create &&
         (request_.allow_auto_topic_creation || api::metadata_always_creates_topics(context_.version()));
-    if (may_create && !context_.allows(Operation::create, Resource::cluster, cluster_resource) &&
+    if (may_create && !context_.allows(Operation::create, Resource::cluster, cluster_resource, Audit::quiet) &&
         !context_.allows(Operation::create, Resource::topic, name)) {
       missing_.push_back(failed_topic(ErrorCode::topic_authorization_failed, name));
       return;
@@ -160,7 +160,7 @@ class Answering {
   }
 
   std::size_t add_existing(const metadata::TopicImage& image) {
-    if (!context_.allows(Operation::describe, Resource::topic, image.name)) return 1;
+    if (!context_.allows(Operation::describe, Resource::topic, image.name, Audit::quiet)) return 1;
     Topic topic;
     topic.name = wire::Text::borrow(image.name);
     topic.topic_id = image.id;
@@ -213,18 +213,16 @@ class Answering {
   }
 
   void add_operations() {
-    const Access& access = context_.doors.access;
     if (request_.include_cluster_authorized_operations && api::metadata_has_cluster_operations(context_.version())) {
       response_.cluster_authorized_operations =
           context_.allows(Operation::describe, Resource::cluster, cluster_resource)
-              ? access.operations(context_.peer.principal, Resource::cluster, cluster_resource)
+              ? context_.authorized_operations(Resource::cluster, cluster_resource)
               : 0;
     }
     if (request_.include_topic_authorized_operations && api::metadata_has_topic_operations(context_.version())) {
       for (Topic& topic : response_.topics) {
         if (topic.error_code == api::wire_code(ErrorCode::topic_authorization_failed) || !topic.name) continue;
-        topic.topic_authorized_operations =
-            access.operations(context_.peer.principal, Resource::topic, topic.name->view());
+        topic.topic_authorized_operations = context_.authorized_operations(Resource::topic, topic.name->view());
       }
     }
   }

@@ -51,8 +51,7 @@ io::Task<DescribeGroupsResponse> describe_groups(const DescribeGroupsRequest& re
     engine::Coordinated<Described> answer = co_await std::move(asked[i]);
     Described group = answer ? std::move(*answer) : refused(*names[i], answer.error());
     if (tells_operations && group.error_code == 0)
-      group.authorized_operations =
-          context.doors.access.operations(context.peer.principal, Resource::group, names[i]->view());
+      group.authorized_operations = context.authorized_operations(Resource::group, names[i]->view());
     response.groups.push_back(std::move(group));
   }
   co_return response;

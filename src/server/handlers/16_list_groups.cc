@@ -30,14 +30,15 @@ io::Task<ListGroupsResponse> list_groups(const ListGroupsRequest& request, Reque
       [states = strings(request.states_filter), types = strings(request.types_filter)](
           const group::GroupMachine& machine) { return machine.list(states, types); };
   std::vector<engine::Coordinated<Listed>> answers = co_await context.doors.groups->query_all(std::move(question));
-  const bool sees_all = context.allows(Operation::describe, Resource::cluster, cluster_resource);
+  const bool sees_all = context.allows(Operation::describe, Resource::cluster, cluster_resource, Audit::quiet);
   ListGroupsResponse response;
-  Pace pace(*context.doors.reactor);
+  Pace pace(context);
   for (engine::Coordinated<Listed>& answer : answers) {
     if (!answer) co_return failed<ListGroupsResponse>(answer.error());
     for (auto& group : *answer) {
       if (pace.ends_turn(1)) co_await pace.next_turn();
-      if (!sees_all && !context.allows(Operation::describe, Resource::group, group.group_id.view())) continue;
+      if (!sees_all && !context.allows(Operation::describe, Resource::group, group.group_id.view(), Audit::quiet))
+        continue;
       response.groups.push_back(std::move(group));
     }
   }

@@ -11,6 +11,7 @@
 #include "protocol/messages/init_producer_id_response.h"
 #include "server/handlers/handlers.h"
 #include "server/handlers/txn_handlers.h"
+#include "server/network/authorizer.h"
 
 namespace highwater::server {
 namespace {
@@ -29,13 +30,20 @@ ErrorCode transactional_refusal(const InitProducerIdRequest& request, std::int32
   return ErrorCode::none;
 }
 
+// KIP-679: WRITE on any topic is enough.
+bool may_write_idempotently(const RequestContext& context) {
+  Authorizer* const authorizer = context.doors.authorizer;
+  return authorizer == nullptr || authorizer->allows_any(context.peer, Operation::write, Resource::topic) ||
+         context.allows(Operation::idempotent_write, Resource::cluster, cluster_resource);
+}
+
 ErrorCode refusal(const InitProducerIdRequest& request, const RequestContext& context) {
   const bool transactional = request.transactional_id.has_value();
   if (transactional &&
       !context.allows(Operation::write, Resource::transactional_id, request.transactional_id->view())) {
     return ErrorCode::transactional_id_authorization_failed;
   }
-  if (!transactional && !context.allows(Operation::idempotent_write, Resource::cluster, cluster_resource)) {
+  if (!transactional && !may_write_idempotently(context)) {
     return ErrorCode::cluster_authorization_failed;
   }
   const bool names_id = request.producer_id != no_producer_id;

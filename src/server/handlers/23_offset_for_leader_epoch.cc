@@ -18,7 +18,7 @@ io::Task<OffsetForLeaderEpochResponse> offset_for_leader_epoch(const OffsetForLe
   OffsetForLeaderEpochResponse response;
   std::vector<engine::EpochQuery> queries;
   std::vector<std::pair<std::size_t, std::size_t>> indexes;
-  const bool as_broker = context.allows(Operation::cluster_action, Resource::cluster, cluster_resource);
+  const bool as_broker = context.allows(Operation::cluster_action, Resource::cluster, cluster_resource, Audit::quiet);
   for (const auto& asked_topic : request.topics) {
     const std::string_view name = asked_topic.topic.view();
     const metadata::TopicImage* image = context.image->find_topic(name);

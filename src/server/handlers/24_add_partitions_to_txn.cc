@@ -136,6 +136,7 @@ io::Task<AddPartitionsToTxnResponse> add_partitions_to_txn(const AddPartitionsTo
     response.error_code = api::wire_code(ErrorCode::cluster_authorization_failed);
     co_return response;
   }
+  if (is_batched) context.exempt_from_request_quota();
   std::vector<JoinQuery> queries = queries_of(request, context.version());
   std::vector<Topics> answers(queries.size());
   io::TaskGroup tasks(context.doors.reactor->ready());

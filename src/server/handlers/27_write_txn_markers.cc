@@ -48,8 +48,9 @@ io::Task<WriteTxnMarkersResponse> write_txn_markers(const WriteTxnMarkersRequest
   WriteTxnMarkersResponse response;
   const std::vector<engine::MarkerTask> tasks = tasks_of(request, context);
   std::vector<engine::PartitionErrors> errors;
-  if (context.allows(Operation::alter, Resource::cluster, cluster_resource) ||
+  if (context.allows(Operation::alter, Resource::cluster, cluster_resource, Audit::quiet) ||
       context.allows(Operation::cluster_action, Resource::cluster, cluster_resource)) {
+    context.exempt_from_request_quota();
     errors = co_await context.doors.markers->write_here(tasks);
   } else {
     for (const engine::MarkerTask& task : tasks)

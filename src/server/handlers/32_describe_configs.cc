@@ -205,7 +205,7 @@ io::Task<DescribeConfigsResponse> describe_configs(const DescribeConfigsRequest&
   Describing describing(request, context);
   // One resource of a type that nobody knows spoils the whole request.
   const bool readable = std::ranges::all_of(request.resources, is_known);
-  Pace pace(*context.doors.reactor);
+  Pace pace(context);
   std::size_t entries = 0;
   for (const auto& resource : request.resources) {
     WantedKeys wanted(resource.configuration_keys);

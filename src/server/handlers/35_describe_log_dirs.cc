@@ -45,10 +45,7 @@ Directory describe(const engine::DirectoryDescription& from, const WantedLogs* w
 
 io::Task<DescribeLogDirsResponse> describe_log_dirs(const DescribeLogDirsRequest& request, RequestContext& context) {
   DescribeLogDirsResponse response;
-  if (!context.allows(Operation::describe, Resource::cluster, cluster_resource)) {
-    response.error_code = api::wire_code(api::ErrorCode::cluster_authorization_failed);
-    co_return response;
-  }
+
   const auto directories = co_await context.doors.partitions->describe_directories();
   const WantedLogs wanted = wanted_logs(request);
   const CordonedDirectories cordoned(*context.doors.settings, *context.image);

@@ -1,21 +1,73 @@
 // CreatePartitions: handed to the controller. v2 flexible
 #include <utility>
+#include <vector>
 
+#include "protocol/api/quota_versions.h"
 #include "protocol/messages/create_partitions_request.h"
 #include "protocol/messages/create_partitions_response.h"
 #include "server/handlers/controller_call.h"
 #include "server/handlers/handlers.h"
+#include "server/handlers/pace.h"
+#include "server/handlers/topic_mutation.h"
 
 namespace highwater::server {
 
 using messages::CreatePartitionsRequest;
 using messages::CreatePartitionsResponse;
 
-io::Task<CreatePartitionsResponse> create_partitions(const CreatePartitionsRequest& request, RequestContext& context) {
-  auto caller = controller_caller(context, request.timeout_ms, work_on_topics(request, context));
-  auto asked = ask_controller<CreatePartitionsResponse>(request, context, std::move(caller));
-  auto response = co_await std::move(asked);
+namespace {
+
+// Not positive for a topic that the controller is sure to reject.
+std::int64_t new_partitions(const CreatePartitionsRequest::CreatePartitionsTopic& topic,
+                            const RequestContext& context) {
+  const metadata::TopicImage* image = context.image->find_topic(topic.name.view());
+  const std::int64_t added = image == nullptr ? 0 : topic.count - static_cast<std::int64_t>(image->partitions.size());
+  return added > controller::partitions_per_request_max ? 0 : added;
+}
+
+io::Task<CreatePartitionsResponse> screened(const CreatePartitionsRequest& request, RequestContext& context) {
+  using Result = CreatePartitionsResponse::CreatePartitionsTopicResult;
+  using enum MutationCharge::Mode;
+  MutationCharge charge(context, api::create_partitions_knows_quota_error(context.version()) ? strict : permissive);
+  Pace pace(context);
+  const auto admitted = admitted_request<CreatePartitionsRequest>(context);
+  admitted->timeout_ms = request.timeout_ms;
+  admitted->validate_only = request.validate_only;
+  std::vector<Result> rejected;
+  for (const auto& topic : request.topics) {
+    if (pace.ends_turn(1)) co_await pace.next_turn();
+    const std::string_view name = topic.name.view();
+    if (!context.allows(Operation::alter, Resource::topic, name)) {
+      rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::topic_authorization_failed));
+    } else if (!charge.admit(name, new_partitions(topic, context))) {
+      rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded));
+    } else {
+      admitted->topics.push_back(topic);
+    }
+  }
+
+  CreatePartitionsResponse response;
+  if (!admitted->topics.empty()) {
+    auto caller = mutation_caller(context, request.timeout_ms, work_on_topics(*admitted, context));
+    auto asked = context.doors.controller->ask<CreatePartitionsResponse>(
+        std::shared_ptr<const CreatePartitionsRequest>(admitted), std::move(caller));
+    response = co_await std::move(asked);
+  }
+  for (Result& result : response.results) {
+    if (pace.ends_turn(1)) co_await pace.next_turn();
+    if (result.error_code != 0) charge.refund(result.name.view());
+  }
+  charge.finish();
+  for (Result& result : rejected) response.results.push_back(std::move(result));
   co_return response;
+}
+
+}  // namespace
+
+io::Task<CreatePartitionsResponse> create_partitions(const CreatePartitionsRequest& request, RequestContext& context) {
+  if (needs_screening(context)) return screened(request, context);
+  return hand_on<CreatePartitionsResponse>(
+      request, context, mutation_caller(context, request.timeout_ms, work_on_topics(request, context)));
 }
 
 }  // namespace highwater::server

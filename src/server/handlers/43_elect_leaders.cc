@@ -14,7 +14,7 @@ using messages::ElectLeadersResponse;
 io::Task<ElectLeadersResponse> elect_leaders(const ElectLeadersRequest& request, RequestContext& context) {
   const bool asks_nothing = request.topic_partitions.has_value() && request.topic_partitions->empty();
   auto caller = controller_caller(context, request.timeout_ms, asks_nothing ? Work::none : Work::some);
-  return hand_on<ElectLeadersResponse>(request, context, Operation::alter, std::move(caller));
+  return hand_on<ElectLeadersResponse>(request, context, std::move(caller));
 }
 
 }  // namespace highwater::server

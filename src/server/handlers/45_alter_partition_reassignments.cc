@@ -14,7 +14,7 @@ using messages::AlterPartitionReassignmentsResponse;
 io::Task<AlterPartitionReassignmentsResponse> alter_partition_reassignments(
     const AlterPartitionReassignmentsRequest& request, RequestContext& context) {
   auto caller = controller_caller(context, request.timeout_ms, request.topics.empty() ? Work::none : Work::some);
-  return hand_on<AlterPartitionReassignmentsResponse>(request, context, Operation::alter, std::move(caller));
+  return hand_on<AlterPartitionReassignmentsResponse>(request, context, std::move(caller));
 }
 
 }  // namespace highwater::server

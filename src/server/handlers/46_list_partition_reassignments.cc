@@ -11,7 +11,7 @@ using messages::ListPartitionReassignmentsResponse;
 
 io::Task<ListPartitionReassignmentsResponse> list_partition_reassignments(
     const ListPartitionReassignmentsRequest& request, RequestContext& context) {
-  return hand_on<ListPartitionReassignmentsResponse>(request, context, Operation::describe, controller_caller(context));
+  return hand_on<ListPartitionReassignmentsResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

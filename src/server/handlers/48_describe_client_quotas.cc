@@ -91,10 +91,7 @@ io::Task<DescribeClientQuotasResponse> describe_client_quotas(const DescribeClie
                                                               RequestContext& context) {
   DescribeClientQuotasResponse response;
   Filter filter;
-  const bool allowed = context.allows(Operation::describe_configs, Resource::cluster, cluster_resource);
-  const Problem problem = allowed ? read_filter(request, filter)
-                                  : Problem{ErrorCode::cluster_authorization_failed,
-                                            std::string(api::error_text(ErrorCode::cluster_authorization_failed))};
+  const Problem problem = read_filter(request, filter);
   if (problem.error != ErrorCode::none) {
     response.error_code = api::wire_code(problem.error);
     response.error_message = problem.text;

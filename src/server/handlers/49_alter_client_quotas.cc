@@ -11,7 +11,7 @@ using messages::AlterClientQuotasResponse;
 
 io::Task<AlterClientQuotasResponse> alter_client_quotas(const AlterClientQuotasRequest& request,
                                                         RequestContext& context) {
-  return hand_on<AlterClientQuotasResponse>(request, context, Operation::alter_configs, controller_caller(context));
+  return hand_on<AlterClientQuotasResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -11,7 +11,7 @@ using messages::AlterUserScramCredentialsResponse;
 
 io::Task<AlterUserScramCredentialsResponse> alter_user_scram_credentials(
     const AlterUserScramCredentialsRequest& request, RequestContext& context) {
-  return hand_on<AlterUserScramCredentialsResponse>(request, context, Operation::alter, controller_caller(context));
+  return hand_on<AlterUserScramCredentialsResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -11,7 +11,7 @@ using messages::DescribeQuorumRequest;
 using messages::DescribeQuorumResponse;
 
 io::Task<DescribeQuorumResponse> describe_quorum(const DescribeQuorumRequest& request, RequestContext& context) {
-  return hand_on<DescribeQuorumResponse>(request, context, Operation::describe, controller_caller(context));
+  return hand_on<DescribeQuorumResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -11,7 +11,7 @@ using messages::AlterPartitionRequest;
 using messages::AlterPartitionResponse;
 
 io::Task<AlterPartitionResponse> alter_partition(const AlterPartitionRequest& request, RequestContext& context) {
-  return hand_on<AlterPartitionResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  return hand_on<AlterPartitionResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

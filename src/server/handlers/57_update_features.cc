@@ -13,7 +13,7 @@ using messages::UpdateFeaturesRequest;
 using messages::UpdateFeaturesResponse;
 
 io::Task<UpdateFeaturesResponse> update_features(const UpdateFeaturesRequest& request, RequestContext& context) {
-  auto handed_on = hand_on<UpdateFeaturesResponse>(request, context, Operation::alter, controller_caller(context));
+  auto handed_on = hand_on<UpdateFeaturesResponse>(request, context, controller_caller(context));
   auto response = co_await std::move(handed_on);
   if (response.error_code == 0 && api::update_features_answers_each(context.version())) {
     for (const auto& update : request.feature_updates) {

@@ -18,6 +18,7 @@
 #include "server/handlers/handlers.h"
 #include "server/handlers/log_call.h"
 #include "server/handlers/quorum_handlers.h"
+#include "server/network/authorizer.h"
 
 namespace highwater::server {
 namespace {
@@ -68,7 +69,7 @@ std::optional<Principal> read_principal(const std::optional<wire::Blob>& bytes) 
   const std::int16_t form = reader.i16();
   messages::DefaultPrincipalData data;
   if (form != principal_form || !decode(reader, form, data)) return std::nullopt;
-  return Principal{std::string(data.type.view()), std::string(data.name.view())};
+  return Principal{std::string(data.type.view()), std::string(data.name.view()), data.token_authenticated};
 }
 
 // Of the four or sixteen bytes of an address (InetAddress.getByAddress).
@@ -114,9 +115,11 @@ io::Task<EnvelopeResponse> envelope(const EnvelopeRequest& request, RequestConte
   client.principal = std::move(*principal);
   client.address = std::move(*address);
   client.listener = context.peer.listener;
+  if (context.doors.authorizer != nullptr && !context.doors.authorizer->is_ready_for(client))
+    co_return refused(ErrorCode::not_controller);
   RequestContext inner{frame, *header, client, context.doors, context.image, context.received};
   Answer answer = co_await handler->serve(inner);
-  // It was found unreadable, or not allowed.
+  // It was found unreadable.
   if (answer.kind != AnswerKind::send) co_return refused(ErrorCode::unsupported_version);
   // A controller that has voted itself out may be gone already, and has done what it was asked for.
   const bool may_have_left = header->api->key == ApiKey::remove_raft_voter;

@@ -113,10 +113,9 @@ io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest&
     add_brokers(request, context, response);
   }
   if (request.include_cluster_authorized_operations) {
-    response.cluster_authorized_operations =
-        context.allows(Operation::describe, Resource::cluster, cluster_resource)
-            ? context.doors.access.operations(context.peer.principal, Resource::cluster, cluster_resource)
-            : 0;
+    response.cluster_authorized_operations = context.allows(Operation::describe, Resource::cluster, cluster_resource)
+                                                 ? context.authorized_operations(Resource::cluster, cluster_resource)
+                                                 : 0;
   }
   co_return response;
 }

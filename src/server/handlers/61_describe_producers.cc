@@ -113,7 +113,7 @@ io::Task<DescribeProducersResponse> describe_producers(const DescribeProducersRe
     response.topics.push_back(std::move(topic));
   }
   const auto answers = co_await context.doors.partitions->describe_producers(std::move(questions.queries));
-  Pace pace(*context.doors.reactor);
+  Pace pace(context);
   co_await fill_all(response, questions, answers, pace);
   if (pace.turns_ended() > 0) context.answer_length = AnswerLength::long_list;
   co_return response;

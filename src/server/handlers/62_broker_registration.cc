@@ -13,8 +13,7 @@ using messages::BrokerRegistrationResponse;
 
 io::Task<BrokerRegistrationResponse> broker_registration(const BrokerRegistrationRequest& request,
                                                          RequestContext& context) {
-  auto handed =
-      hand_on<BrokerRegistrationResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  auto handed = hand_on<BrokerRegistrationResponse>(request, context, controller_caller(context));
   auto response = co_await std::move(handed);
   if (response.error_code == 0) note_broker(context, request.broker_id);
   co_return response;

@@ -12,8 +12,7 @@ using messages::BrokerHeartbeatRequest;
 using messages::BrokerHeartbeatResponse;
 
 io::Task<BrokerHeartbeatResponse> broker_heartbeat(const BrokerHeartbeatRequest& request, RequestContext& context) {
-  auto handed =
-      hand_on<BrokerHeartbeatResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  auto handed = hand_on<BrokerHeartbeatResponse>(request, context, controller_caller(context));
   auto response = co_await std::move(handed);
   if (response.error_code == 0) note_broker(context, request.broker_id);
   co_return response;

@@ -10,7 +10,7 @@ using messages::UnregisterBrokerRequest;
 using messages::UnregisterBrokerResponse;
 
 io::Task<UnregisterBrokerResponse> unregister_broker(const UnregisterBrokerRequest& request, RequestContext& context) {
-  return hand_on<UnregisterBrokerResponse>(request, context, Operation::alter, controller_caller(context));
+  return hand_on<UnregisterBrokerResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

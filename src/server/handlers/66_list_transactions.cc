@@ -83,7 +83,7 @@ io::Task<ListTransactionsResponse> list_transactions(const ListTransactionsReque
     }
     if (!listed.has_value()) continue;
     for (const Listed& one : *listed)
-      if (context.allows(Operation::describe, Resource::transactional_id, one.id))
+      if (context.allows(Operation::describe, Resource::transactional_id, one.id, Audit::quiet))
         response.transaction_states.push_back(
             {wire::Text(one.id), one.producer_id, wire::Text(txn::state_name(one.state))});
   }

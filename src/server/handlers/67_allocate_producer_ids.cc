@@ -11,7 +11,7 @@ using messages::AllocateProducerIdsResponse;
 
 io::Task<AllocateProducerIdsResponse> allocate_producer_ids(const AllocateProducerIdsRequest& request,
                                                             RequestContext& context) {
-  return hand_on<AllocateProducerIdsResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  return hand_on<AllocateProducerIdsResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -73,8 +73,7 @@ io::Task<ConsumerGroupDescribeResponse> consumer_group_describe(const ConsumerGr
       group.error_message = "The group has described topic(s) that the client is not authorized to describe.";
     }
     if (request.include_authorized_operations && group.error_code == 0)
-      group.authorized_operations =
-          context.doors.access.operations(context.peer.principal, Resource::group, names[i]->view());
+      group.authorized_operations = context.authorized_operations(Resource::group, names[i]->view());
     response.groups.push_back(std::move(group));
   }
   co_return response;

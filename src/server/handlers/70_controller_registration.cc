@@ -11,8 +11,7 @@ using messages::ControllerRegistrationResponse;
 
 io::Task<ControllerRegistrationResponse> controller_registration(const ControllerRegistrationRequest& request,
                                                                  RequestContext& context) {
-  return hand_on<ControllerRegistrationResponse>(request, context, Operation::cluster_action,
-                                                 controller_caller(context));
+  return hand_on<ControllerRegistrationResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

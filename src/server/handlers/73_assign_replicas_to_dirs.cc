@@ -11,7 +11,7 @@ using messages::AssignReplicasToDirsResponse;
 
 io::Task<AssignReplicasToDirsResponse> assign_replicas_to_dirs(const AssignReplicasToDirsRequest& request,
                                                                RequestContext& context) {
-  return hand_on<AssignReplicasToDirsResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  return hand_on<AssignReplicasToDirsResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -55,10 +55,7 @@ void add_all(const RequestContext& context, ResourceType type, ListConfigResourc
 io::Task<ListConfigResourcesResponse> list_config_resources(const ListConfigResourcesRequest& request,
                                                             RequestContext& context) {
   ListConfigResourcesResponse response;
-  if (!context.allows(Operation::describe_configs, Resource::cluster, cluster_resource)) {
-    response.error_code = api::wire_code(api::ErrorCode::cluster_authorization_failed);
-    co_return response;
-  }
+
   const bool metrics_alone = !api::list_config_resources_has_types(context.version());
   const auto wanted = [&](ResourceType type) {
     if (metrics_alone) return type == ResourceType::client_metrics;

@@ -62,7 +62,8 @@ class Page {
  private:
   // False when the page is full and the cursor is set.
   bool add(std::string_view name) {
-    if (!context_.allows(Operation::describe, Resource::topic, name)) {
+    const Audit audit = request_.topics.empty() ? Audit::quiet : Audit::logged;
+    if (!context_.allows(Operation::describe, Resource::topic, name, audit)) {
       if (!request_.topics.empty()) add_failed(name, ErrorCode::topic_authorization_failed);
       return true;
     }
@@ -88,8 +89,7 @@ class Page {
     topic.name = wire::Text::borrow(image.name);
     topic.topic_id = image.id;
     topic.is_internal = api::is_internal_topic(image.name);
-    topic.topic_authorized_operations =
-        context_.doors.access.operations(context_.peer.principal, Resource::topic, image.name);
+    topic.topic_authorized_operations = context_.authorized_operations(Resource::topic, image.name);
     for (std::int32_t index = first; index < after; ++index) {
       if (const auto* partition = image.find_partition(index)) topic.partitions.push_back(describe(index, *partition));
     }
@@ -119,8 +119,7 @@ class Page {
     topic.error_code = api::wire_code(error);
     topic.is_internal = api::is_internal_topic(name);
     if (error != ErrorCode::topic_authorization_failed) {
-      topic.topic_authorized_operations =
-          context_.doors.access.operations(context_.peer.principal, Resource::topic, name);
+      topic.topic_authorized_operations = context_.authorized_operations(Resource::topic, name);
     }
     response_.topics.push_back(std::move(topic));
   }

@@ -11,7 +11,7 @@ using messages::AddRaftVoterRequest;
 using messages::AddRaftVoterResponse;
 
 io::Task<AddRaftVoterResponse> add_raft_voter(const AddRaftVoterRequest& request, RequestContext& context) {
-  return hand_on<AddRaftVoterResponse>(request, context, Operation::alter, controller_caller(context));
+  return hand_on<AddRaftVoterResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

@@ -10,7 +10,7 @@ using messages::RemoveRaftVoterRequest;
 using messages::RemoveRaftVoterResponse;
 
 io::Task<RemoveRaftVoterResponse> remove_raft_voter(const RemoveRaftVoterRequest& request, RequestContext& context) {
-  return hand_on<RemoveRaftVoterResponse>(request, context, Operation::alter, controller_caller(context));
+  return hand_on<RemoveRaftVoterResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

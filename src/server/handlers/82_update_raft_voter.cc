@@ -10,7 +10,7 @@ using messages::UpdateRaftVoterRequest;
 using messages::UpdateRaftVoterResponse;
 
 io::Task<UpdateRaftVoterResponse> update_raft_voter(const UpdateRaftVoterRequest& request, RequestContext& context) {
-  return hand_on<UpdateRaftVoterResponse>(request, context, Operation::cluster_action, controller_caller(context));
+  return hand_on<UpdateRaftVoterResponse>(request, context, controller_caller(context));
 }
 
 }  // namespace highwater::server

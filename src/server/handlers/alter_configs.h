@@ -49,8 +49,6 @@ io::Task<void> take_changes(const Request& request, std::vector<AskedChange>& ch
 
 // The Apache broker forwards such requests with this deadline (request.timeout.ms).
 engine::ControllerCaller alter_configs_caller(const RequestContext& context);
-// Whether the caller may alter that resource; the error of the answer if not.
-std::optional<ChangeVerdict> denied_change(std::int8_t type, std::string_view name, const RequestContext& context);
 
 // The answers of this node and those of the controller, which decided what is left.
 template <class Response, class Request>
@@ -82,7 +80,7 @@ io::Task<Response> merged(const Request& request, const Screening& screening, Re
 template <class Response, class Request>
 io::Task<Response> altered(const Request& request, RequestContext& context, ChangeKind kind) {
   const auto mode = request.validate_only ? ChangeMode::validate_only : ChangeMode::apply;
-  Pace pace(*context.doors.reactor);
+  Pace pace(context);
   auto work = std::make_shared<Alteration<Request>>();
   work->held = context.held;
   Screening& screening = work->screening;
@@ -93,10 +91,7 @@ io::Task<Response> altered(const Request& request, RequestContext& context, Chan
   left.resources.reserve(request.resources.size());
   for (std::size_t i = 0; i < screening.verdicts.size(); ++i) {
     if (pace.ends_turn(1)) co_await pace.next_turn();
-    const auto& resource = request.resources[i];
-    auto& verdict = screening.verdicts[i];
-    if (!verdict) verdict = denied_change(resource.resource_type, resource.resource_name.view(), context);
-    if (!verdict) left.resources.push_back(resource);
+    if (!screening.verdicts[i]) left.resources.push_back(request.resources[i]);
   }
   Response decided;
   if (!left.resources.empty()) {

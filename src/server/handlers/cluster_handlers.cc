@@ -30,7 +30,7 @@
 #include "protocol/messages/unregister_broker_request.h"
 #include "protocol/messages/unregister_broker_response.h"
 #include "server/handlers/handlers.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -38,24 +38,30 @@ namespace {
 using namespace messages;
 
 constexpr Handler handlers[] = {
-    list_handler<MetadataRequest, MetadataResponse, metadata_of, too_many_topics>(),
-    handler<ApiVersionsRequest, ApiVersionsResponse, api_versions>(ListenerReach::both),
-    list_handler<CreateTopicsRequest, CreateTopicsResponse, create_topics>(ListenerReach::both),
-    list_handler<DeleteTopicsRequest, DeleteTopicsResponse, delete_topics>(ListenerReach::both),
-    list_handler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, alter_replica_log_dirs>(),
-    list_handler<DescribeLogDirsRequest, DescribeLogDirsResponse, describe_log_dirs>(),
-    list_handler<CreatePartitionsRequest, CreatePartitionsResponse, create_partitions>(ListenerReach::both),
-    list_handler<ElectLeadersRequest, ElectLeadersResponse, elect_leaders>(ListenerReach::both),
-    list_handler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
-                 alter_partition_reassignments>(ListenerReach::both),
-    list_handler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, list_partition_reassignments>(
+    list_handler<MetadataRequest, MetadataResponse, metadata_of, rule::per_resource, too_many_topics>(),
+    handler<ApiVersionsRequest, ApiVersionsResponse, api_versions, rule::anyone>(ListenerReach::both),
+    list_handler<CreateTopicsRequest, CreateTopicsResponse, create_topics, rule::per_resource>(ListenerReach::both),
+    list_handler<DeleteTopicsRequest, DeleteTopicsResponse, delete_topics, rule::per_resource>(ListenerReach::both),
+    list_handler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, alter_replica_log_dirs, rule::per_resource>(),
+    list_handler<DescribeLogDirsRequest, DescribeLogDirsResponse, describe_log_dirs,
+                 rule::cluster(Operation::describe)>(),
+    list_handler<CreatePartitionsRequest, CreatePartitionsResponse, create_partitions, rule::per_resource>(
         ListenerReach::both),
-    list_handler<DescribeQuorumRequest, DescribeQuorumResponse, describe_quorum>(ListenerReach::both),
-    handler<DescribeClusterRequest, DescribeClusterResponse, describe_cluster>(ListenerReach::both),
-    handler<UnregisterBrokerRequest, UnregisterBrokerResponse, unregister_broker>(ListenerReach::both),
-    list_handler<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, assign_replicas_to_dirs>(
+    list_handler<ElectLeadersRequest, ElectLeadersResponse, elect_leaders, rule::cluster(Operation::alter)>(
+        ListenerReach::both),
+    list_handler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, alter_partition_reassignments,
+                 rule::cluster(Operation::alter)>(ListenerReach::both),
+    list_handler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, list_partition_reassignments,
+                 rule::cluster(Operation::describe)>(ListenerReach::both),
+    list_handler<DescribeQuorumRequest, DescribeQuorumResponse, describe_quorum, rule::cluster(Operation::describe)>(
+        ListenerReach::both),
+    handler<DescribeClusterRequest, DescribeClusterResponse, describe_cluster, rule::per_resource>(ListenerReach::both),
+    handler<UnregisterBrokerRequest, UnregisterBrokerResponse, unregister_broker, rule::cluster(Operation::alter)>(
+        ListenerReach::both),
+    list_handler<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, assign_replicas_to_dirs, rule::nodes_only>(
         ListenerReach::controllers),
-    list_handler<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, describe_topic_partitions>(),
+    list_handler<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, describe_topic_partitions,
+                 rule::per_resource>(),
 };
 
 }  // namespace

@@ -31,6 +31,21 @@ ChangeVerdict too_large() {
   return {why.error, why.message};
 }
 
+Verdict check_access(const AskedChange& change, const RequestContext& context) {
+  const auto require = [&context](Operation operation, Resource resource, std::string_view name, ErrorCode error) {
+    return context.allows(operation, resource, name) ? Verdict() : ChangeVerdict{error, std::nullopt};
+  };
+  const auto type = static_cast<ResourceType>(change.type);
+  if (type == ResourceType::topic)
+    return require(Operation::alter_configs, Resource::topic, change.name, ErrorCode::topic_authorization_failed);
+  if (type == ResourceType::group)
+    return require(Operation::alter_configs, Resource::group, change.name, ErrorCode::group_authorization_failed);
+  const bool controller_logger =
+      type == ResourceType::broker_logger && context.peer.listener->kind == ListenerKind::controller;
+  return require(controller_logger ? Operation::cluster_action : Operation::alter_configs, Resource::cluster,
+                 cluster_resource, ErrorCode::cluster_authorization_failed);
+}
+
 Verdict check_keys(const AskedChange& change, ChangeKind kind) {
   std::set<std::string_view> seen;
   for (const AskedChange::Key& key : change.keys)
@@ -189,6 +204,9 @@ io::Task<void> preprocess_changes(Screening& screening, ChangeKind kind, ChangeM
   for (std::size_t i = 0; i < changes.size(); ++i) {
     if (verdicts[i]) continue;
     if (pace.ends_turn(1 + changes[i].keys.size())) co_await pace.next_turn();
+    // Before validation, which opens files and reveals configuration in its messages.
+    verdicts[i] = check_access(changes[i], context);
+    if (verdicts[i]) continue;
     // Kafka looks at every key first; what it would write is refused in any case.
     if (changes[i].keys.size() > controller::records_per_operation_max) {
       verdicts[i] = too_large();

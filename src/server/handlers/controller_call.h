@@ -1,5 +1,4 @@
-// How a request is handed on to the controller: who asks, until when an answer is of use, and whether the caller may
-// change or see the cluster at all. What concerns single topics is asked by the handler that knows them.
+// How a request is handed on to the controller: who asks, and until when a response is of use.
 #pragma once
 
 #include <algorithm>
@@ -20,8 +19,9 @@ namespace highwater::server {
 
 // Of a request that names no time limit.
 inline engine::ControllerCaller controller_caller(const RequestContext& context) {
-  return {context.peer.principal.type + ":" + context.peer.principal.name, std::string(context.client_id()),
-          Instant::never(), context.frame.size(), context.peer.address};
+  return {
+      context.peer.principal.text(), std::string(context.client_id()),          Instant::never(), context.frame.size(),
+      context.peer.address,          context.peer.principal.token_authenticated};
 }
 
 inline engine::ControllerCaller controller_caller(const RequestContext& context, std::int32_t timeout_ms) {
@@ -69,13 +69,9 @@ io::Future<Response> ask_controller(const Request& request, const RequestContext
   return door.ask<Response>(std::shared_ptr<const Request>(context.held, &request), std::move(caller));
 }
 
-// The controller's answer as it is, when the caller may do `operation` to the cluster.
+// Returns the controller's response as it is.
 template <class Response, class Request>
-io::Task<Response> hand_on(const Request& request, RequestContext& context, Operation operation,
-                           engine::ControllerCaller caller) {
-  if (!context.allows(operation, Resource::cluster, cluster_resource)) {
-    co_return controller::refused<Response>(request, {api::ErrorCode::cluster_authorization_failed, std::nullopt});
-  }
+io::Task<Response> hand_on(const Request& request, RequestContext& context, engine::ControllerCaller caller) {
   auto asked = ask_controller<Response>(request, context, std::move(caller));
   auto response = co_await std::move(asked);
   co_return response;

@@ -6,13 +6,28 @@
 #include <utility>
 
 #include "engine/coordination/group_door.h"
-#include "server/handlers/client_host.h"
+#include "server/network/authorizer.h"
+#include "server/network/client_host.h"
 #include "server/network/request_context.h"
 
 namespace highwater::server {
 
+// Only the requests that can start the matching of a subscribed pattern need this.
+inline group::TopicVisibility topic_visibility(const RequestContext& context) {
+  const api::ApiKey key = context.header.api->key;
+  if (context.doors.authorizer == nullptr ||
+      (key != api::ApiKey::consumer_group_heartbeat && key != api::ApiKey::join_group))
+    return {};
+  return [policy = context.doors.authorizer->policy(), principal = context.peer.principal.text(),
+          host = acl_host(context.peer)](const metadata::MetadataImage& image, std::string_view topic) {
+    return access::decide(*policy, image.acl_index(), {principal, host}, {Operation::describe, Resource::topic, topic})
+        .allowed;
+  };
+}
+
 inline group::Caller group_caller(const RequestContext& context) {
-  return {std::string(context.client_id()), client_host(context.peer.address), context.version()};
+  return {std::string(context.client_id()), client_host(context.peer.address), context.version(), std::nullopt,
+          topic_visibility(context)};
 }
 
 template <class Response, class Request>

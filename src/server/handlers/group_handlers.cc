@@ -26,7 +26,7 @@
 #include "protocol/messages/offset_fetch_response.h"
 #include "protocol/messages/sync_group_request.h"
 #include "protocol/messages/sync_group_response.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -34,19 +34,21 @@ namespace {
 using namespace messages;
 
 constexpr Handler handlers[] = {
-    list_handler<OffsetCommitRequest, OffsetCommitResponse, offset_commit>(),
-    list_handler<OffsetFetchRequest, OffsetFetchResponse, offset_fetch>(),
-    list_handler<FindCoordinatorRequest, FindCoordinatorResponse, find_coordinator>(),
-    list_handler<JoinGroupRequest, JoinGroupResponse, join_group>(),
-    handler<HeartbeatRequest, HeartbeatResponse, heartbeat>(),
-    list_handler<LeaveGroupRequest, LeaveGroupResponse, leave_group>(),
-    list_handler<SyncGroupRequest, SyncGroupResponse, sync_group>(),
-    list_handler<DescribeGroupsRequest, DescribeGroupsResponse, describe_groups>(),
-    list_handler<ListGroupsRequest, ListGroupsResponse, list_groups>(),
-    list_handler<DeleteGroupsRequest, DeleteGroupsResponse, delete_groups>(),
-    list_handler<OffsetDeleteRequest, OffsetDeleteResponse, offset_delete>(),
-    list_handler<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, consumer_group_heartbeat>(),
-    list_handler<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, consumer_group_describe>(),
+    list_handler<OffsetCommitRequest, OffsetCommitResponse, offset_commit, rule::per_resource>(),
+    list_handler<OffsetFetchRequest, OffsetFetchResponse, offset_fetch, rule::per_resource>(),
+    list_handler<FindCoordinatorRequest, FindCoordinatorResponse, find_coordinator, rule::per_resource>(),
+    list_handler<JoinGroupRequest, JoinGroupResponse, join_group, rule::per_resource>(),
+    handler<HeartbeatRequest, HeartbeatResponse, heartbeat, rule::per_resource>(),
+    list_handler<LeaveGroupRequest, LeaveGroupResponse, leave_group, rule::per_resource>(),
+    list_handler<SyncGroupRequest, SyncGroupResponse, sync_group, rule::per_resource>(),
+    list_handler<DescribeGroupsRequest, DescribeGroupsResponse, describe_groups, rule::per_resource>(),
+    list_handler<ListGroupsRequest, ListGroupsResponse, list_groups, rule::per_resource>(),
+    list_handler<DeleteGroupsRequest, DeleteGroupsResponse, delete_groups, rule::per_resource>(),
+    list_handler<OffsetDeleteRequest, OffsetDeleteResponse, offset_delete, rule::per_resource>(),
+    list_handler<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, consumer_group_heartbeat,
+                 rule::per_resource>(),
+    list_handler<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, consumer_group_describe,
+                 rule::per_resource>(),
 };
 
 }  // namespace

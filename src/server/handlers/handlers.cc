@@ -12,8 +12,8 @@ namespace {
 
 std::vector<Handler> joined() {
   std::vector<Handler> all;
-  for (const auto family :
-       {log_handlers(), cluster_handlers(), settings_handlers(), group_handlers(), txn_handlers(), quorum_handlers()})
+  for (const auto family : {log_handlers(), cluster_handlers(), settings_handlers(), acl_handlers(), group_handlers(),
+                            txn_handlers(), quorum_handlers()})
     all.insert(all.end(), family.begin(), family.end());
   std::ranges::sort(all, {}, &Handler::key);
   return all;

@@ -81,6 +81,7 @@ io::Task<messages::AssignReplicasToDirsResponse> assign_replicas_to_dirs(
 std::span<const Handler> log_handlers();
 std::span<const Handler> cluster_handlers();
 std::span<const Handler> settings_handlers();
+std::span<const Handler> acl_handlers();
 
 // Every API that is served, ascending by key. What ApiVersions advertises is made of those that are not `quiet`.
 std::span<const Handler> all_handlers();

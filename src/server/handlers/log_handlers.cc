@@ -15,7 +15,7 @@
 #include "protocol/messages/offset_for_leader_epoch_response.h"
 #include "protocol/messages/produce_request.h"
 #include "server/handlers/handlers.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -23,14 +23,16 @@ namespace {
 using namespace messages;
 
 constexpr Handler handlers[] = {
-    handler<ProduceRequest, produce>(),
-    handler<FetchRequest, FetchResponse, fetch>(),
-    list_handler<ListOffsetsRequest, ListOffsetsResponse, list_offsets>(),
-    list_handler<DeleteRecordsRequest, DeleteRecordsResponse, delete_records>(),
-    handler<InitProducerIdRequest, InitProducerIdResponse, init_producer_id>(),
-    list_handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, offset_for_leader_epoch>(),
-    list_handler<DescribeProducersRequest, DescribeProducersResponse, describe_producers>(),
-    handler<AllocateProducerIdsRequest, AllocateProducerIdsResponse, allocate_producer_ids>(ListenerReach::controllers),
+    direct_handler<ProduceRequest, produce, rule::per_resource>(),
+    handler<FetchRequest, FetchResponse, fetch, rule::per_resource>(),
+    list_handler<ListOffsetsRequest, ListOffsetsResponse, list_offsets, rule::per_resource>(),
+    list_handler<DeleteRecordsRequest, DeleteRecordsResponse, delete_records, rule::per_resource>(),
+    handler<InitProducerIdRequest, InitProducerIdResponse, init_producer_id, rule::per_resource>(),
+    list_handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, offset_for_leader_epoch,
+                 rule::per_resource>(),
+    list_handler<DescribeProducersRequest, DescribeProducersResponse, describe_producers, rule::per_resource>(),
+    handler<AllocateProducerIdsRequest, AllocateProducerIdsResponse, allocate_producer_ids, rule::nodes_only>(
+        ListenerReach::controllers),
 };
 
 }  // namespace

@@ -50,10 +50,6 @@ std::optional<ChangeVerdict> check(const AskedChange::Key& key, const LogLevels&
 }  // namespace
 
 ChangeVerdict change_loggers(const AskedChange& change, ChangeMode mode, const RequestContext& context) {
-  const auto operation =
-      context.peer.listener->kind == ListenerKind::controller ? Operation::cluster_action : Operation::alter_configs;
-  if (!context.allows(operation, Resource::cluster, cluster_resource))
-    return {ErrorCode::cluster_authorization_failed, std::nullopt};
   const NodeId node = context.doors.settings->node_id;
   const auto id = broker_number(change.name);
   if (!id)

@@ -6,19 +6,22 @@
 #include <cstddef>
 
 #include "io/reactor.h"
+#include "server/network/request_context.h"
 
 namespace highwater::server {
 
 class Pace {
  public:
-  explicit Pace(io::Reactor& reactor) : reactor_(reactor) {}
+  explicit Pace(const RequestContext& context) : reactor_(*context.doors.reactor), peer_(context.peer) {}
 
   // Counts `items` more; true when that was enough for this turn, and the next one begins with none.
   bool ends_turn(std::size_t items) {
+    if (done_ == 0 && peer_.quotas) peer_.quotas->start_timer(reactor_.now());
     done_ += items;
     if (done_ < items_per_turn) return false;
     done_ = 0;
     ++turns_ended_;
+    if (peer_.quotas) peer_.quotas->stop_timer(reactor_.now());
     return true;
   }
   io::Future<io::Done> next_turn() { return reactor_.sleep_until(reactor_.now()); }
@@ -30,6 +33,7 @@ class Pace {
   static constexpr std::size_t items_per_turn = 512;
 
   io::Reactor& reactor_;
+  Peer& peer_;  // its request quota pays for each turn
   std::size_t done_ = 0;
   std::size_t turns_ended_ = 0;
 };

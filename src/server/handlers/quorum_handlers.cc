@@ -26,7 +26,7 @@
 #include "protocol/messages/update_raft_voter_response.h"
 #include "protocol/messages/vote_request.h"
 #include "protocol/messages/vote_response.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -36,19 +36,22 @@ using namespace messages;
 constexpr ListenerReach controllers = ListenerReach::controllers;
 
 constexpr Handler handlers[] = {
-    handler<FetchRequest, FetchResponse, fetch_metadata_log>(controllers),
-    handler<VoteRequest, VoteResponse, vote>(controllers),
-    handler<BeginQuorumEpochRequest, BeginQuorumEpochResponse, begin_quorum_epoch>(controllers),
-    handler<EndQuorumEpochRequest, EndQuorumEpochResponse, end_quorum_epoch>(controllers),
-    list_handler<AlterPartitionRequest, AlterPartitionResponse, alter_partition>(controllers),
-    handler<EnvelopeRequest, EnvelopeResponse, envelope>(controllers),
-    handler<FetchSnapshotRequest, FetchSnapshotResponse, fetch_snapshot>(controllers),
-    handler<BrokerRegistrationRequest, BrokerRegistrationResponse, broker_registration>(controllers),
-    handler<BrokerHeartbeatRequest, BrokerHeartbeatResponse, broker_heartbeat>(controllers),
-    handler<ControllerRegistrationRequest, ControllerRegistrationResponse, controller_registration>(controllers),
-    handler<AddRaftVoterRequest, AddRaftVoterResponse, add_raft_voter>(ListenerReach::both),
-    handler<RemoveRaftVoterRequest, RemoveRaftVoterResponse, remove_raft_voter>(ListenerReach::both),
-    handler<UpdateRaftVoterRequest, UpdateRaftVoterResponse, update_raft_voter>(controllers),
+    handler<FetchRequest, FetchResponse, fetch_metadata_log, rule::nodes_only>(controllers),
+    handler<VoteRequest, VoteResponse, vote, rule::nodes_only>(controllers),
+    handler<BeginQuorumEpochRequest, BeginQuorumEpochResponse, begin_quorum_epoch, rule::nodes_only>(controllers),
+    handler<EndQuorumEpochRequest, EndQuorumEpochResponse, end_quorum_epoch, rule::nodes_only>(controllers),
+    list_handler<AlterPartitionRequest, AlterPartitionResponse, alter_partition, rule::nodes_only>(controllers),
+    handler<EnvelopeRequest, EnvelopeResponse, envelope, rule::nodes_only>(controllers),
+    handler<FetchSnapshotRequest, FetchSnapshotResponse, fetch_snapshot, rule::nodes_only>(controllers),
+    handler<BrokerRegistrationRequest, BrokerRegistrationResponse, broker_registration, rule::nodes_only>(controllers),
+    handler<BrokerHeartbeatRequest, BrokerHeartbeatResponse, broker_heartbeat, rule::nodes_only>(controllers),
+    handler<ControllerRegistrationRequest, ControllerRegistrationResponse, controller_registration, rule::nodes_only>(
+        controllers),
+    handler<AddRaftVoterRequest, AddRaftVoterResponse, add_raft_voter, rule::cluster(Operation::alter)>(
+        ListenerReach::both),
+    handler<RemoveRaftVoterRequest, RemoveRaftVoterResponse, remove_raft_voter, rule::cluster(Operation::alter)>(
+        ListenerReach::both),
+    handler<UpdateRaftVoterRequest, UpdateRaftVoterResponse, update_raft_voter, rule::nodes_only>(controllers),
 };
 
 }  // namespace

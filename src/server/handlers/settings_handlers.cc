@@ -22,7 +22,7 @@
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 #include "server/handlers/handlers.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -36,20 +36,26 @@ constexpr Handler quiet(Handler handler) {
 }
 
 constexpr Handler handlers[] = {
-    list_handler<DescribeConfigsRequest, DescribeConfigsResponse, describe_configs>(ListenerReach::both),
-    list_handler<AlterConfigsRequest, AlterConfigsResponse, alter_configs>(ListenerReach::both),
-    list_handler<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, incremental_alter_configs>(
+    list_handler<DescribeConfigsRequest, DescribeConfigsResponse, describe_configs, rule::per_resource>(
         ListenerReach::both),
-    list_handler<DescribeClientQuotasRequest, DescribeClientQuotasResponse, describe_client_quotas>(),
-    list_handler<AlterClientQuotasRequest, AlterClientQuotasResponse, alter_client_quotas>(ListenerReach::both),
+    list_handler<AlterConfigsRequest, AlterConfigsResponse, alter_configs, rule::per_resource>(ListenerReach::both),
+    list_handler<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, incremental_alter_configs,
+                 rule::per_resource>(ListenerReach::both),
+    list_handler<DescribeClientQuotasRequest, DescribeClientQuotasResponse, describe_client_quotas,
+                 rule::cluster(Operation::describe_configs)>(),
+    list_handler<AlterClientQuotasRequest, AlterClientQuotasResponse, alter_client_quotas,
+                 rule::cluster(Operation::alter_configs)>(ListenerReach::both),
     list_handler<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
-                 describe_user_scram_credentials>(ListenerReach::both),
-    list_handler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, alter_user_scram_credentials>(
+                 describe_user_scram_credentials, rule::cluster(Operation::describe)>(ListenerReach::both),
+    list_handler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, alter_user_scram_credentials,
+                 rule::cluster(Operation::alter)>(ListenerReach::both),
+    list_handler<UpdateFeaturesRequest, UpdateFeaturesResponse, update_features, rule::cluster(Operation::alter)>(
         ListenerReach::both),
-    list_handler<UpdateFeaturesRequest, UpdateFeaturesResponse, update_features>(ListenerReach::both),
-    quiet(handler<GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse, get_telemetry_subscriptions>()),
-    quiet(handler<PushTelemetryRequest, PushTelemetryResponse, push_telemetry>()),
-    handler<ListConfigResourcesRequest, ListConfigResourcesResponse, list_config_resources>(),
+    quiet(handler<GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse, get_telemetry_subscriptions,
+                  rule::anyone>()),
+    quiet(handler<PushTelemetryRequest, PushTelemetryResponse, push_telemetry, rule::anyone>()),
+    handler<ListConfigResourcesRequest, ListConfigResourcesResponse, list_config_resources,
+            rule::cluster(Operation::describe_configs)>(),
 };
 
 }  // namespace

@@ -9,15 +9,11 @@
 #include "protocol/api/error_code.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
+#include "server/handlers/controller_call.h"
 #include "server/handlers/wanted_topic.h"
 #include "server/network/peer_text.h"
 
 namespace highwater::server {
-namespace {
-
-std::string principal_text(const Principal& principal) { return principal.type + ":" + principal.name; }
-
-}  // namespace
 
 TopicCreation::TopicCreation(Deps deps)
     : reactor_(deps.reactor),
@@ -28,19 +24,25 @@ TopicCreation::TopicCreation(Deps deps)
       tasks_(deps.reactor.ready()) {}
 
 io::Future<io::Done> TopicCreation::ask_for(const std::vector<std::string>& topics, const RequestContext& context) {
+  // A coordinator's topic is created by the broker for itself: the client needs neither a right nor quota for it.
+  const bool for_client = context.header.api->key == api::ApiKey::metadata;
+  const QuotaShare* quota = for_client ? context.quota(QuotaType::mutation) : nullptr;
   std::vector<std::string> fresh;
   for (const std::string& topic : topics) {
     if (asked_for_.size() >= asked_for_max) break;
-    if (asked_for_.insert(topic).second) fresh.push_back(topic);
+    if (asked_for_.contains(topic)) continue;
+    if (quota != nullptr && quota->try_record(settings_.topics.num_partitions, reactor_.now()) > Duration{}) break;
+    asked_for_.insert(topic);
+    fresh.push_back(topic);
   }
   if (fresh.empty()) return io::Future<io::Done>::ready({});
-  const Instant deadline = context.received + context.doors.settings->network.request_timeout;
+  engine::ControllerCaller caller = for_client ? controller_caller(context) : engine::ControllerCaller{};
+  caller.deadline = context.received + context.doors.settings->network.request_timeout;
   auto [promise, future] = reactor_.make_future<io::Done>();
   const std::uint64_t waiter = ++last_waiter_;
   waiters_.emplace(waiter, std::move(promise));
   tasks_.spawn(give_up(waiter));
-  tasks_.spawn(create_and_tell(
-      waiter, create(std::move(fresh), context.peer.principal, std::string(context.client_id()), deadline)));
+  tasks_.spawn(create_and_tell(waiter, create(std::move(fresh), std::move(caller))));
   return std::move(future);
 }
 
@@ -62,12 +64,11 @@ io::Task<void> TopicCreation::create_and_tell(std::uint64_t waiter, io::Task<voi
   tell(waiter);
 }
 
-io::Task<void> TopicCreation::create(std::vector<std::string> topics, Principal principal, std::string client_id,
-                                     Instant deadline) {
+io::Task<void> TopicCreation::create(std::vector<std::string> topics, engine::ControllerCaller caller) {
   messages::CreateTopicsRequest request;
   for (const std::string& topic : topics) request.topics.push_back(wanted_topic(topic, settings_.state_topics));
-  const std::size_t about_bytes = topics.size() * controller::topic_name_length_max;
-  engine::ControllerCaller caller{principal_text(principal), std::move(client_id), deadline, about_bytes};
+  caller.request_bytes = topics.size() * controller::topic_name_length_max;
+
   const messages::CreateTopicsResponse response =
       co_await controller_.ask<messages::CreateTopicsResponse>(request, std::move(caller));
   for (const std::string& topic : topics) asked_for_.erase(topic);

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/membership/controller_channel.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
 #include "machines/configs/broker_settings.h"
@@ -41,7 +42,7 @@ class TopicCreation {
  private:
   static constexpr Duration wait_max = Duration::from_ms(500);
 
-  io::Task<void> create(std::vector<std::string> topics, Principal principal, std::string client_id, Instant deadline);
+  io::Task<void> create(std::vector<std::string> topics, engine::ControllerCaller caller);
   io::Task<void> create_and_tell(std::uint64_t waiter, io::Task<void> creation);
   io::Task<void> give_up(std::uint64_t waiter);
   void tell(std::uint64_t waiter);

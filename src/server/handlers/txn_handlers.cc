@@ -14,7 +14,7 @@
 #include "protocol/messages/txn_offset_commit_response.h"
 #include "protocol/messages/write_txn_markers_request.h"
 #include "protocol/messages/write_txn_markers_response.h"
-#include "server/network/long_exchange.h"
+#include "server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {
@@ -22,13 +22,14 @@ namespace {
 using namespace messages;
 
 constexpr Handler handlers[] = {
-    list_handler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, add_partitions_to_txn>(),
-    handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, add_offsets_to_txn>(),
-    handler<EndTxnRequest, EndTxnResponse, end_txn>(),
-    list_handler<WriteTxnMarkersRequest, WriteTxnMarkersResponse, write_txn_markers>(),
-    list_handler<TxnOffsetCommitRequest, TxnOffsetCommitResponse, txn_offset_commit>(),
-    list_handler<DescribeTransactionsRequest, DescribeTransactionsResponse, describe_transactions>(),
-    list_handler<ListTransactionsRequest, ListTransactionsResponse, list_transactions>(),
+    list_handler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, add_partitions_to_txn, rule::per_resource>(),
+    handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, add_offsets_to_txn, rule::per_resource>(),
+    handler<EndTxnRequest, EndTxnResponse, end_txn, rule::per_resource>(),
+    list_handler<WriteTxnMarkersRequest, WriteTxnMarkersResponse, write_txn_markers, rule::per_resource>(),
+    list_handler<TxnOffsetCommitRequest, TxnOffsetCommitResponse, txn_offset_commit, rule::per_resource>(),
+    list_handler<DescribeTransactionsRequest, DescribeTransactionsResponse, describe_transactions,
+                 rule::per_resource>(),
+    list_handler<ListTransactionsRequest, ListTransactionsResponse, list_transactions, rule::per_resource>(),
 };
 
 }  // namespace

@@ -1,11 +1,11 @@
-// Who may do what. Everything is allowed until an authorizer is built; most handlers ask here already and hide what is
-// denied as Kafka does (AuthHelper, KafkaApis). Those that create, grow and delete topics (19, 20, 37) do not ask yet.
+// Who sends a request, and the access rule that every API declares.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "machines/access/acl_decision.h"
 #include "protocol/api/acl.h"
 
 namespace highwater::server {
@@ -14,25 +14,38 @@ struct Principal {
   std::string type = "User";
   std::string name = "ANONYMOUS";
   bool token_authenticated = false;  // logged in with a delegation token
+
+  std::string text() const { return type + ":" + name; }
 };
 
 using Operation = api::AclOperation;
 using Resource = api::AclResource;
 
-inline constexpr std::string_view cluster_resource = "kafka-cluster";
+inline constexpr std::string_view cluster_resource = access::cluster_name;
 
-class Access {
- public:
-  bool allows(const Principal& principal, Operation operation, Resource resource, std::string_view name) const {
-    static_cast<void>(principal);
-    static_cast<void>(operation);
-    static_cast<void>(resource);
-    static_cast<void>(name);
-    return true;
-  }
-  // The operations a principal may do on a resource, one bit each, as Metadata and DescribeCluster report them
-  // (AclEntry.supportedOperations).
-  std::int32_t operations(const Principal& principal, Resource resource, std::string_view name) const;
+// A denial is not logged if it only filters a listing, or if another right may still allow the request.
+enum class Audit : std::uint8_t { logged, quiet };
+
+// Has no default: a handler cannot be registered without one.
+struct AccessRule {
+  enum class Kind : std::uint8_t { anyone, cluster, per_resource };
+
+  constexpr AccessRule(Kind rule_kind, Operation cluster_operation) : kind(rule_kind), operation(cluster_operation) {}
+
+  Kind kind;
+  Operation operation;
 };
+
+namespace rule {
+
+inline constexpr AccessRule anyone{AccessRule::Kind::anyone, Operation::unknown};
+// The rights depend on the request's content, so the handler checks them with RequestContext::allows.
+// tests/support/access_matrix.py lists them, and its test fails for an API that is missing there.
+inline constexpr AccessRule per_resource{AccessRule::Kind::per_resource, Operation::unknown};
+// The pipeline checks the right; without it the handler does not run.
+constexpr AccessRule cluster(Operation operation) { return {AccessRule::Kind::cluster, operation}; }
+inline constexpr AccessRule nodes_only = cluster(Operation::cluster_action);
+
+}  // namespace rule
 
 }  // namespace highwater::server

@@ -137,7 +137,7 @@ void Connection::check_deadlines(Instant now) {
 // -- reading ----------------------------------------------------------------------------------------------------------
 
 bool Connection::may_read() const {
-  return !input_ended_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
+  return !input_ended_ && !muted_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
          in_flight_bytes_ < in_flight_bytes_max && in_flight_ < in_flight_requests_max &&
          unsent_bytes_ < unsent_bytes_max && memory_allows();
 }
@@ -164,9 +164,10 @@ void Connection::account() {
   RequestMemory::Held now;
   if (!closed_) {
     now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size() - next_waiting_, unsent_bytes_};
+    if (muted_) now.waiting_requests = 0;  // a throttled client must not use up the queue of the others
   }
   bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
-  if (room_.finishing == this && (closed_ || !frames_.frame_begun() || !room_.memory.bytes_full())) {
+  if (room_.finishing == this && (closed_ || muted_ || !frames_.frame_begun() || !room_.memory.bytes_full())) {
     room_.finishing = nullptr;
     others_may_read = true;
   }
@@ -254,17 +255,33 @@ void Connection::start_what_may_start() {
     const Waiting& next = waiting_[next_waiting_];
     const bool overlaps = next.handler != nullptr && next.handler == last_started_ && may_overlap(*next.handler);
     if (in_flight_ > 0 && !overlaps) break;
+    if (must_stay_muted()) break;
     if (unsent_bytes_ >= unsent_bytes_max || in_flight_bytes_ >= in_flight_bytes_max) break;
     const bool adds_little = next.handler == nullptr || is_produce(*next.handler);
     if (room_.memory.answers_full() && !adds_little) break;
     Waiting request = std::move(waiting_[next_waiting_++]);
     waiting_bytes_ -= request.frame.size();
     start(std::move(request));
+    if (peer_.quotas) peer_.quotas->stop_timer(room_.reactor.now());  // the request has finished or waits
   }
   next_waiting_ -= drop_front(waiting_, next_waiting_);
   starting_ = false;
   close_when_sent();
   if (room_made_.pending() && (may_read() || may_leave())) room_made_.complete({});
+}
+
+// A client that pauses by itself (KIP-219) costs no timer.
+bool Connection::must_stay_muted() {
+  if (!muted_ && peer_.muted_until != Instant{} && room_.reactor.now() < peer_.muted_until)
+    tasks_.spawn(unmute_later());
+  return muted_;
+}
+
+io::Task<void> Connection::unmute_later() {
+  muted_ = true;
+  co_await room_.reactor.sleep_until(peer_.muted_until);
+  muted_ = false;
+  if (!closed_) go_on();
 }
 
 void Connection::start(Waiting request) {

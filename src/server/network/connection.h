@@ -129,6 +129,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   // Requests.
   void start_what_may_start();
   void keep_what_waits();
+  bool must_stay_muted();
+  io::Task<void> unmute_later();
   void start(Waiting request);
   io::Task<void> serve_one(Waiting request, std::size_t slot);
   RequestContext context_of(Waiting request);
@@ -178,6 +180,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::optional<engine::CoreIndex> destination_;
   io::Promise<io::Done> room_made_;
   bool starting_ = false;
+  bool muted_ = false;  // requests wait for the end of a quota pause
   bool sending_rest_ = false;
   bool input_ended_ = false;
   bool closing_when_sent_ = false;

@@ -29,19 +29,6 @@ const Handler* HandlerTable::find(const RequestHeader& header, ListenerKind list
 
 namespace pipeline {
 
-bool authorise(const RequestContext& context) {
-  // What concerns single topics is asked by the handlers, which know how to hide them. An API of brokers and
-  // controllers among themselves is for those who may act for the cluster.
-  if (context.header.api->on_broker) return true;
-  return context.allows(Operation::cluster_action, Resource::cluster, cluster_resource);
-}
-
-void charge(RequestContext& context) {
-  const Charge charge{context.peer.principal, context.client_id(), context.header.api->key, context.frame.size(),
-                      context.received};
-  context.throttle = context.doors.quotas.charge(charge);
-}
-
 Answer refuse(const RequestContext& context, std::string_view why) {
   std::string reason(context.header.api->name);
   reason += " version ";

@@ -4,9 +4,6 @@
 
 #include <string>
 
-#include "server/network/access.h"
-#include "server/network/quota.h"
-
 namespace highwater {
 class LogLevels;
 }
@@ -31,7 +28,9 @@ class Reactor;
 
 namespace highwater::server {
 
+class Authorizer;
 class BelongingsKeeper;
+class ClientQuotas;
 class FetchSessions;
 class TopicCreation;
 
@@ -53,8 +52,8 @@ struct Doors {
   BelongingsKeeper* belongings = nullptr;  // null: nothing is kept for peers
   TopicCreation* topic_creation = nullptr;
   LogLevels* log_levels = nullptr;
-  Access access;
-  Quotas quotas;
+  Authorizer* authorizer = nullptr;  // null: everything is allowed
+  ClientQuotas* quotas = nullptr;
 };
 
 }  // namespace highwater::server

@@ -12,6 +12,7 @@
 #include "foundation/base/time.h"
 #include "machines/metadata/image.h"
 #include "server/network/access.h"
+#include "server/network/client_quotas.h"
 #include "server/network/core_affinity.h"
 #include "server/network/doors.h"
 #include "server/network/request_header.h"
@@ -41,6 +42,8 @@ struct Peer {
   // Of a broker at the controller: when the connection closes the badge goes, and the controller knows
   // (BrokerConnections).
   std::shared_ptr<const void> badge;
+  std::shared_ptr<PeerQuotas> quotas;  // null while the cluster has none
+  Instant muted_until;                 // no request starts earlier
 };
 
 enum class AnswerKind : std::uint8_t {
@@ -64,17 +67,31 @@ struct RequestContext {
   std::shared_ptr<const void> held;
   // Set by handlers whose answer takes longer to encode than a turn of the loop may last.
   AnswerLength answer_length = AnswerLength::usual;
+  bool request_quota_applies = true;
 
   std::int16_t version() const { return header.version; }
   std::string_view client_id() const { return header.client_id.value_or(std::string_view()); }
   std::string_view listener() const { return peer.listener->name; }
-  bool allows(Operation operation, Resource resource, std::string_view name) const {
-    return doors.access.allows(peer.principal, operation, resource, name);
+
+  bool allows(Operation operation, Resource resource, std::string_view name, Audit audit = Audit::logged) const {
+    return doors.authorizer == nullptr || authorize({operation, resource, name}, audit);
   }
+  // One bit for each operation that the client may perform on the resource (KIP-430).
+  std::int32_t authorized_operations(Resource resource, std::string_view name) const;
+
+  // Null if the client is unlimited.
+  const QuotaShare* quota(QuotaType type) const { return peer.quotas ? peer.quotas->find(type) : nullptr; }
+  // Reports the pause in the response and mutes the connection for it. The longest pause of a request holds.
+  void throttle_for(Duration pause);
+  void exempt_from_request_quota();
+
   // The counted part of the frame that `view`, which lies in it, shows.
   Slice slice_of(ByteView view) const {
     return frame.part(static_cast<std::size_t>(view.data() - frame.data()), view.size());
   }
+
+ private:
+  bool authorize(const access::Action& action, Audit audit) const;
 };
 
 }  // namespace highwater::server

@@ -1,4 +1,4 @@
-#include "server/handlers/client_host.h"
+#include "server/network/client_host.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,45 @@
+#include "node/access_control.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "machines/configs/authorizer_settings.h"
+
+namespace highwater::node {
+
+std::unique_ptr<server::Authorizer> make_authorizer(const configs::BrokerSettings& settings,
+                                                    const metadata::ImageHandle& image, const Logger& log,
+                                                    LogLevels& levels) {
+  const auto configured = configs::authorizer_settings(settings.text);
+  HW_CHECK(configured.has_value());  // validated with the settings
+  if (!configured->enabled) return nullptr;
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  server::Authorizer::Options options;
+  options.policy.super_users.insert(configured->super_users.begin(), configured->super_users.end());
+  options.policy.allow_if_no_acl = configured->allow_if_no_acl;
+  options.early_listeners = config.is_set("early.start.listeners") ? config.list("early.start.listeners")
+                                                                   : settings.controller_listener_names;
+  return std::make_unique<server::Authorizer>(std::move(options), image, log, levels);
+}
+
+void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const metadata::MetadataImage& image,
+                              const Logger& log) {
+  const std::size_t count = image.acls().size();
+  if (count == 0 || configs::has_authorizer(settings.text)) return;
+  log.warn("{} {} not act: every client of this node may do everything. To enforce ACLs, set authorizer.class.name={}",
+           count, count == 1 ? "ACL is stored and does" : "ACLs are stored and do", configs::standard_authorizer);
+}
+
+server::ClientQuotas::Options quota_options(const configs::BrokerSettings& settings, server::PreciseClock clock) {
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  const auto window = [&config](const std::string& prefix) {
+    const std::int64_t seconds = config.integer(prefix + ".size.seconds");
+    // A window of more than 68 years would overflow a Duration.
+    return quota::Window{std::min(config.integer(prefix + ".num"), INT32_MAX / seconds),
+                         Duration::from_seconds(seconds)};
+  };
+  return {window("quota.window"), window("controller.quota.window"), clock};
+}
+
+}  // namespace highwater::node

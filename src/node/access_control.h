@@ -1,0 +1,21 @@
+// Creates a node's authorizers and quota options from its configuration.
+#pragma once
+
+#include <memory>
+
+#include "machines/configs/broker_settings.h"
+#include "server/network/authorizer.h"
+#include "server/network/client_quotas.h"
+
+namespace highwater::node {
+
+// Null without authorizer.class.name.
+std::unique_ptr<server::Authorizer> make_authorizer(const configs::BrokerSettings& settings,
+                                                    const metadata::ImageHandle& image, const Logger& log,
+                                                    LogLevels& levels);
+void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const metadata::MetadataImage& image,
+                              const Logger& log);
+
+server::ClientQuotas::Options quota_options(const configs::BrokerSettings& settings, server::PreciseClock clock);
+
+}  // namespace highwater::node

@@ -1,0 +1,77 @@
+// DescribeAcls (29), CreateAcls (30) and DeleteAcls (31). v2 flexible · v3 the USER resource (KIP-373). Kafka: AclApis.
+
+#include "machines/access/acl_filter.h"
+#include "machines/configs/broker_settings.h"
+#include "protocol/messages/create_acls_request.h"
+#include "protocol/messages/create_acls_response.h"
+#include "protocol/messages/delete_acls_request.h"
+#include "protocol/messages/delete_acls_response.h"
+#include "protocol/messages/describe_acls_request.h"
+#include "protocol/messages/describe_acls_response.h"
+#include "server/handlers/controller_call.h"
+#include "server/handlers/handlers.h"
+#include "server/handlers/pace.h"
+#include "server/network/pipeline.h"
+
+namespace highwater::server {
+namespace {
+
+using namespace messages;
+
+void add_acl(const metadata::AclImage& acl, DescribeAclsResponse& response) {
+  auto& resources = response.resources;
+  if (resources.empty() || resources.back().resource_type != acl.resource_type ||
+      resources.back().pattern_type != acl.pattern_type || resources.back().resource_name.view() != acl.resource_name)
+    resources.push_back({acl.resource_type, wire::Text::borrow(acl.resource_name), acl.pattern_type, {}});
+  resources.back().acls.push_back(
+      {wire::Text::borrow(acl.principal), wire::Text::borrow(acl.host), acl.operation, acl.permission_type});
+}
+
+io::Task<DescribeAclsResponse> describe_acls(const DescribeAclsRequest& request, RequestContext& context) {
+  if (context.doors.authorizer == nullptr)
+    co_return controller::refused<DescribeAclsResponse>(
+        request, {api::ErrorCode::security_disabled, "No Authorizer is configured on the broker"});
+  const access::AclFilter filter = access::filter_of(request);
+  if (!filter.problem().empty())
+    co_return controller::refused<DescribeAclsResponse>(
+        request, {api::ErrorCode::invalid_request, std::string(filter.problem())});
+  DescribeAclsResponse response;
+  Pace pace(context);
+  for (access::AclCandidates candidates(context.image->acl_index(), filter); const auto* entry = candidates.next();) {
+    if (filter.matches(*entry->second)) add_acl(*entry->second, response);
+    if (pace.ends_turn(1)) co_await pace.next_turn();
+  }
+  if (pace.turns_ended() > 0) context.answer_length = AnswerLength::long_list;
+  co_return response;
+}
+
+// A node that is only a broker forwards even without an authorizer, so ACLs can be created before brokers enforce them.
+template <class Request, class Response>
+io::Task<Response> alter_acls(const Request& request, RequestContext& context) {
+  if (context.doors.authorizer == nullptr && context.doors.settings->is_controller)
+    co_return controller::refused<Response>(request,
+                                            {api::ErrorCode::security_disabled, "No Authorizer is configured."});
+  context.answer_length = AnswerLength::long_list;  // a short filter may match thousands
+  auto asked = ask_controller<Response>(request, context, controller_caller(context));
+  auto response = co_await std::move(asked);
+  co_return response;
+}
+
+template <class Request, class Response>
+constexpr Handler altering() {
+  return list_handler<Request, Response, alter_acls<Request, Response>, rule::cluster(Operation::alter)>(
+      ListenerReach::both);
+}
+
+constexpr Handler handlers[] = {
+    list_handler<DescribeAclsRequest, DescribeAclsResponse, describe_acls, rule::cluster(Operation::describe)>(
+        ListenerReach::both),
+    altering<CreateAclsRequest, CreateAclsResponse>(),
+    altering<DeleteAclsRequest, DeleteAclsResponse>(),
+};
+
+}  // namespace
+
+std::span<const Handler> acl_handlers() { return handlers; }
+
+}  // namespace highwater::server
