@@ -137,6 +137,14 @@ class OneNode(ConsumingTest):
         for duration, first in (("P900D", "72"), ("P2D", "36"), ("PT1H30M", "1")):
             self.assertEqual(self.values(self.console("--topic aged --max-messages 1", auto_offset_reset=f"by_duration:{duration}")), [first])
 
+    def test_consume_reads_to_the_end_in_full_polls_and_names_an_overridden_setting(self):
+        path = os.path.join(self.folder, "client.properties")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("max.poll.records=5\nauto.offset.reset=latest\n")
+        done = self.consume("orders", "-e", "--command-config", path)
+        self.refused(done, 0, "auto.offset.reset=latest has no effect")
+        self.assertEqual(done.stdout.split(), numbers(10))
+
     def test_without_a_reset_policy_a_missing_offset_is_an_error(self):
         consumer = self.console("--topic orders --group g", auto_offset_reset="none")
         self.assertEqual(self.values(consumer, 1), [])

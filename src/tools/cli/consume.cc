@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "foundation/base/whole_number.h"
 #include "tools/cli/cli.h"
@@ -70,6 +71,7 @@ class Reader final : private client::RecordSink {
     while (!has_count() && !(plan_.stops_at_end && unfinished_.empty())) {
       const Outcome<void> found = co_await find_ends();
       if (!found) co_return found;
+      const std::int64_t before = printed_;
       const auto polled = co_await consumer_.poll(*this);
       if (!polled) co_return std::unexpected(polled.error());
       progress_.tell(static_cast<std::uint64_t>(printed_));
@@ -77,7 +79,8 @@ class Reader final : private client::RecordSink {
         if (errno == EPIPE) co_return Outcome<void>{};  // its reader has seen enough
         co_return terse(fmt::format("The output could not be written: {}", std::strerror(errno)));
       }
-      drop_finished();
+      // It visits every partition, so it waits until the buffered records are printed.
+      if (std::cmp_less(printed_ - before, plan_.consumer.poll_records_max)) drop_finished();
     }
     if (left_out_.empty()) co_return Outcome<void>{};
     co_return terse(fmt::format("The output is incomplete: no leader for {}", fmt::join(left_out_, ", ")));
@@ -182,7 +185,13 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   if (const Outcome<void> reached = reach_leaders(*target.session, topic); !reached)
     return std::unexpected(reached.error());
   if (const auto group = arguments.text("--group")) target.properties["group.id"] = *group;
-  target.properties["auto.offset.reset"] = arguments.has("--new") ? "latest" : "earliest";
+  const std::string reset = arguments.has("--new") ? "latest" : "earliest";
+  if (const std::string given = std::exchange(target.properties["auto.offset.reset"], reset);
+      !given.empty() && given != reset)
+    complain(
+        "The setting auto.offset.reset={} has no effect: this command reads from the beginning, or with --new from the "
+        "end\n",
+        given);
   Outcome<client::ConsumerOptions> consumer = read_consumer_settings(target.properties);
   if (!consumer) return std::unexpected(consumer.error());
   Plan plan{.consumer = std::move(*consumer),
