@@ -168,6 +168,20 @@ class Authorization(NodeTest):
                 self.assertEqual(errors(speaker.call(DESCRIBE_ACLS, 3, ANY_ACL)), set())
             node.kill()
 
+    def test_a_broker_without_cluster_action_joins_once_it_is_granted(self):
+        with Cluster(self.folder, BINARY, None, {1: "highwater"}, SETTINGS) as cluster:
+            broker, controller = cluster.nodes[1], cluster.nodes[CONTROLLER]
+            admin = self.speaker(controller.port)
+            acl_count(self.speaker(broker.port))
+            broker.stop()
+            lock_down(admin)
+            create_acls(admin, [Right(Op.CLUSTER_ACTION, Kind.CLUSTER, "kafka-cluster").acl("*", DENY)])
+            node = self.begin("server", broker.config)
+            until(PATIENCE, "the denial being logged", lambda: "Denied operation = CLUSTER_ACTION" in controller.process.output)
+            node.wait_for("CLUSTER_AUTHORIZATION_FAILED")
+            succeed(admin, DELETE_ACLS, 3, {"Filters": [ANY_ACL | {"PermissionType": DENY}]})
+            node.wait_ready()
+
     def test_init_gives_each_key_one_verdict(self):
         for key, value, verdict in (("authorizer.class.name", STANDARD_AUTHORIZER, "acts"), ("authorizer.class.name", "a.B", "refused"),
                                     ("super.users", "User:a", "acts"), ("super.users", "a", "refused")):
