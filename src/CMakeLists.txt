@@ -32,8 +32,9 @@ highwater_room(machines/txn DEPS foundation/base foundation/wire protocol/api pr
 highwater_room(machines/group DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
   machines/metadata machines/coordination LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH PkgConfig::RE2)
 highwater_room(io DEPS foundation/base)
+highwater_room(io/tls DEPS foundation/base foundation/regex io LIBRARIES PkgConfig::SSL PkgConfig::CRYPTO TEST_DEPS io/linux)
 highwater_room(io/sim DEPS foundation/base io LIBRARIES PkgConfig::XXHASH)
-highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/messages io TEST_DEPS io/sim)
+highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/messages io io/tls TEST_DEPS io/sim)
 highwater_room(io/linux DEPS foundation/base io LIBRARIES PkgConfig::URING Threads::Threads)
 highwater_room(io/linux/identity DEPS foundation/base io LIBRARIES Threads::Threads ${CMAKE_DL_LIBS} TEST_DEPS io/linux)
 highwater_room(auth/settings DEPS foundation/base machines/sasl io/linux/identity)

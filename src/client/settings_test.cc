@@ -53,7 +53,8 @@ TEST_CASE("what is wrong is told by its kind") {
   CHECK(why_of({{"enable.idempotence", "yes"}}) == Why::no_flag);
   CHECK(why_of({{"compression.type", "brotli"}}) == Why::no_choice);
   CHECK(why_of({{"group.id", "g"}, {"group.protocol", "modern"}}) == Why::no_choice);
-  CHECK(why_of({{"security.protocol", "SSL"}}) == Why::not_built);
+  CHECK(why_of({{"security.protocol", "TLS"}}) == Why::no_choice);
+  CHECK(why_of({{"security.protocol", "SSL"}, {"ssl.truststore.locaton", "ca.pem"}}) == Why::security);
   CHECK(why_of({{"acks", "1"}, {"enable.idempotence", "true"}}) == Why::needs_all_acks);
   CHECK(why_of({{"max.in.flight.requests.per.connection", "6"}}) == Why::too_many_in_flight);
 }

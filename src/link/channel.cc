@@ -4,6 +4,7 @@
 #include <array>
 
 #include "foundation/wire/reader.h"
+#include "link/authentication_log.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/request_header.h"
 #include "protocol/messages/response_header.h"
@@ -41,7 +42,12 @@ io::Task<LinkResult<void>> Channel::open() {
     co_return std::unexpected(LinkError::unreachable);
   }
   socket_ = std::move(*socket);
+  if (options_.security.tls != nullptr) {
+    const LinkResult<void> secured = co_await start_tls();
+    if (!secured) co_return secured;
+  }
   tasks_.spawn(read_loop());
+  if (!failure_text_.empty()) co_return std::unexpected(LinkError::authentication);  // the alert was already there
   const LinkResult<void> asked = co_await ask_versions();
   if (!asked.has_value()) {
     fail(asked.error());
@@ -144,7 +150,7 @@ io::Task<void> Channel::read_loop() {
     if (!whole) break;
     if (!deliver(std::move(frame))) co_return fail(LinkError::malformed);
   }
-  fail(LinkError::disconnected);
+  fail(read_error());
 }
 
 bool Channel::deliver(Slice frame) {
@@ -225,6 +231,8 @@ void Channel::fail(LinkError error) {
 void Channel::shut_down(LinkError error) {
   if (state_ == State::closed) return;
   state_ = State::closed;
+  if (error == LinkError::authentication && options_.security.log != nullptr)
+    options_.security.log->report(address_, failure_text_, reactor_->now());
   outgoing_.clear();
   if (socket_ != nullptr) socket_->close();
   auto pending = std::move(pending_);

@@ -112,6 +112,8 @@ class Channel {
     std::int16_t highest;
   };
 
+  io::Task<LinkResult<void>> start_tls();
+  LinkError read_error();
   io::Task<LinkResult<void>> ask_versions();
   io::Task<void> read_loop();
   io::Task<bool> read_exactly(MutableBytes target);

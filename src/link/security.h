@@ -10,11 +10,13 @@ class ContextSource;
 
 namespace highwater::link {
 
+class AuthenticationLog;
 class SaslLogin;
 
 struct Security {
   std::shared_ptr<const io::tls::ContextSource> tls;
   std::shared_ptr<SaslLogin> sasl;
+  std::shared_ptr<AuthenticationLog> log = nullptr;  // null: the owner of the channel reports failures
 };
 
 }  // namespace highwater::link

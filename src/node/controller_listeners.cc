@@ -14,6 +14,7 @@ ControllerListeners::ControllerListeners(Deps deps)
     : controller_(deps.cores, 0, deps.quorum.router(), engine::ControllerChannel::Reach::here) {
   doors_.reactor = &deps.cores.reactor(0);
   doors_.settings = &deps.settings;
+  doors_.config_validator = &deps.config_validator;
   doors_.cluster_id = std::move(deps.cluster_id);
   doors_.metadata = &deps.publisher;
   doors_.controller = &controller_;
@@ -27,7 +28,8 @@ ControllerListeners::ControllerListeners(Deps deps)
   const Logger log =
       deps.log.named("kafka.network.SocketServer",
                      fmt::format("[SocketServer listenerType=CONTROLLER, nodeId={}] ", deps.settings.node_id));
-  server_.emplace(deps.handlers, doors_, server_options(deps.settings, deps.connections, endpoints, 1), log);
+  server_.emplace(deps.handlers, doors_, server_options(deps.settings, deps.security, deps.connections, endpoints, 1),
+                  log);
 }
 
 }  // namespace highwater::node

@@ -13,6 +13,7 @@
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"
 #include "node/connection_feed.h"
+#include "node/security.h"
 #include "server/network/authorizer.h"
 #include "server/network/server.h"
 
@@ -31,6 +32,8 @@ class ControllerListeners {
   struct Deps {
     engine::Cores& cores;
     const configs::BrokerSettings& settings;
+    const NodeSecurity& security;
+    const server::ConfigValidator& config_validator;
     const server::HandlerTable& handlers;
     server::ClientQuotas& quotas;
     ConnectionFeed& connections;

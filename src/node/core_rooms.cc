@@ -60,8 +60,10 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   in_sync_changes_.emplace(engine::InSyncChanges::Deps{
       reactor_, *controller_, host_,
       deps_.log.named("kafka.server.AlterPartitionManager", broker_context(deps_.settings, "AlterPartitionManager"))});
+  engine::FetcherOptions fetching = fetcher_options(deps_.settings);
+  fetching.security = deps_.security.inter_broker();
   fetcher_.emplace(engine::Fetcher::Deps{deps_.cores, deps_.self, host_, publisher_.image(), deps_.log},
-                   fetcher_options(deps_.settings));
+                   std::move(fetching));
   server::FetchSessionOptions sessions;
   sessions.core = deps_.self;
   sessions.cores = deps_.cores.count();
@@ -76,6 +78,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
                                                     broker_context(deps_.settings, "BrokerMetadataPublisher"))});
   doors_.reactor = &reactor_;
   doors_.settings = &deps_.settings;
+  doors_.config_validator = &deps_.config_validator;
   doors_.cluster_id = std::move(cluster_id);
   doors_.metadata = &publisher_;
   doors_.partitions = &*partitions_;
@@ -96,7 +99,9 @@ void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {
   const NodeId self = deps_.settings.node_id;
   const metadata::ImageHandle& image = publisher_.image();
   txn_peers_.emplace(reactor_, image,
-                     engine::TxnPeers::Options{.node_id = self, .listener = deps_.settings.inter_broker_listener_name});
+                     engine::TxnPeers::Options{.node_id = self,
+                                               .listener = deps_.settings.inter_broker_listener_name,
+                                               .security = deps_.security.inter_broker()});
   markers_.emplace(
       engine::Markers::Deps{deps_.cores, deps_.self, self, *partitions_, hosts.coordination, image, *txn_peers_,
                             deps_.log.named("kafka.coordinator.transaction.TransactionMarkerChannelManager",
@@ -111,7 +116,8 @@ void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {
 }
 
 Result<void> CoreRooms::listen(const std::vector<configs::Endpoint>& endpoints) {
-  server::ServerOptions options = server_options(deps_.settings, deps_.connections, endpoints, deps_.cores.count());
+  server::ServerOptions options =
+      server_options(deps_.settings, deps_.security, deps_.connections, endpoints, deps_.cores.count());
   options.core = deps_.self;
   if (deps_.cores.count() > 1) options.exchange = &deps_.exchange;
   const Logger log =
@@ -126,7 +132,7 @@ io::Task<void> CoreRooms::load(std::vector<engine::FoundLog> found) {
   coordination_feed_.emplace(publisher_, coordination_, *txn_writes_, deps_.settings);
   feed_->start();
   if (deps_.self == 0) {
-    watch_.emplace(publisher_, deps_.settings.node_id, deps_.log.named("kafka.server.KafkaConfig"));
+    watch_.emplace(publisher_, deps_.settings.node_id, deps_.security, deps_.log.named("kafka.server.KafkaConfig"));
     watch_->start();
   }
   host_.retire_strays();

@@ -28,6 +28,7 @@
 #include "node/connection_feed.h"
 #include "node/coordination_feed.h"
 #include "node/partition_feed.h"
+#include "node/security.h"
 #include "node/settings_watch.h"
 #include "server/handlers/fetch_sessions.h"
 #include "server/handlers/topic_creation.h"
@@ -48,6 +49,8 @@ struct CoreDeps {
   engine::Cores& cores;
   engine::CoreIndex self;
   const configs::BrokerSettings& settings;
+  const NodeSecurity& security;
+  const server::ConfigValidator& config_validator;
   const server::HandlerTable& handlers;
   server::ClientQuotas& quotas;
   engine::LogDirs& directories;

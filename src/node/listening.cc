@@ -28,13 +28,15 @@ std::vector<configs::Endpoint> endpoints_of(const configs::BrokerSettings& setti
   return endpoints;
 }
 
-server::ServerOptions server_options(const configs::BrokerSettings& settings, ConnectionFeed& connections,
-                                     const std::vector<configs::Endpoint>& endpoints, std::size_t cores) {
+server::ServerOptions server_options(const configs::BrokerSettings& settings, const NodeSecurity& security,
+                                     ConnectionFeed& connections, const std::vector<configs::Endpoint>& endpoints,
+                                     std::size_t cores) {
   server::ServerOptions options;
   for (const configs::Endpoint& endpoint : endpoints) {
     const ConnectionFeed::Counter counter = connections.counter_of(endpoint.name);
     options.listeners.push_back(
         {{endpoint.name, kind_of(settings, endpoint)}, {endpoint.host, endpoint.port}, counter.owner, counter.number});
+    security.configure(options.listeners.back());
   }
   const configs::NetworkSettings& network = settings.network;
   options.sockets = {network.listen_backlog, network.send_buffer_bytes, network.receive_buffer_bytes};

@@ -6,6 +6,7 @@
 
 #include "machines/configs/broker_settings.h"
 #include "node/connection_feed.h"
+#include "node/security.h"
 #include "server/network/server.h"
 
 namespace highwater::node {
@@ -14,7 +15,8 @@ namespace highwater::node {
 std::vector<configs::Endpoint> endpoints_of(const configs::BrokerSettings& settings, server::ListenerKind kind);
 
 // `endpoints` are bound as they are here; memory for requests is shared by so many cores.
-server::ServerOptions server_options(const configs::BrokerSettings& settings, ConnectionFeed& connections,
-                                     const std::vector<configs::Endpoint>& endpoints, std::size_t cores);
+server::ServerOptions server_options(const configs::BrokerSettings& settings, const NodeSecurity& security,
+                                     ConnectionFeed& connections, const std::vector<configs::Endpoint>& endpoints,
+                                     std::size_t cores);
 
 }  // namespace highwater::node

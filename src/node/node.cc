@@ -14,6 +14,7 @@
 #include "engine/quorum/quorum.h"
 #include "engine/replica_manager/partition_owner.h"
 #include "node/access_control.h"
+#include "node/certificate_reloader.h"
 #include "node/checkpoints.h"
 #include "node/clock_watch.h"
 #include "node/connection_feed.h"
@@ -101,6 +102,8 @@ struct Node::Body {
   NodeLog log_sink;
   Logger log;
   engine::Cores cores;
+  std::shared_ptr<const NodeSecurity> security;
+  std::optional<CertificateReloader> certificates;
   server::HandlerTable handlers;
   server::ClientQuotas quotas;
   DirectoryLocks locks;
@@ -138,6 +141,7 @@ struct Node::Body {
         log_sink(deps.log),
         log(log_sink, "kafka.server.BrokerServer", fmt::format("[BrokerServer id={}] ", settings.node_id)),
         cores(settings.is_broker ? std::move(deps.reactors) : std::vector{deps.reactors[0]}),
+        security(std::move(deps.security)),
         handlers(server::all_handlers()),
         quotas(quota_options(settings, deps.precise_clock)),
         exchange(cores),
@@ -178,6 +182,7 @@ struct Node::Body {
   std::vector<std::unique_ptr<io::TaskGroup>> running;  // by core; what task_on_core runs
 
   // The start, in this order.
+  Result<void> prepare_security();
   io::Task<Result<void>> take_directories();
   bool holds_logs(const engine::LogDirectory& directory) const;
   bool can_do_without(const engine::LogDirectory& directory) const;
@@ -203,6 +208,17 @@ struct Node::Body {
 
   void note_bound(const std::vector<server::Server::Bound>& bound);
 };
+
+Result<void> Node::Body::prepare_security() {
+  if (security == nullptr) {
+    auto own = NodeSecurity::load(settings, log);
+    if (!own) return std::unexpected(own.error());
+    security = std::move(*own);
+  }
+  for (const std::string& warning : security->warnings()) log.named("kafka.server.KafkaConfig").warn("{}", warning);
+  certificates.emplace(reactor(), settings, *security, log.named("org.apache.kafka.common.security.ssl.SslFactory"));
+  return {};
+}
 
 bool Node::Body::holds_logs(const engine::LogDirectory& directory) const {
   return std::ranges::find(settings.log_dirs, directory.path) != settings.log_dirs.end();
@@ -259,8 +275,9 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, handlers, quotas, *directories, cleaner_slots,
-                                                  *connections, exchange, log_files, log_sink.levels(), log});
+      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, *security, *certificates, handlers, quotas,
+                                                  *directories, cleaner_slots, *connections, exchange, log_files,
+                                                  log_sink.levels(), log});
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
     });
     co_await std::move(made);
@@ -291,6 +308,7 @@ void Node::Body::make_quorum() {
   options.is_controller = settings.is_controller;
   options.joins_by_itself = settings.quorum.auto_join;
   options.controllers = controller_link(settings);
+  options.controllers.security = security->controller();
   std::vector<engine::MetadataPublisher*> publishers;
   for (const auto& core_rooms : rooms) publishers.push_back(&core_rooms->publisher());
   if (rooms.empty()) publishers.push_back(&controller_publisher);
@@ -301,8 +319,9 @@ void Node::Body::make_quorum() {
 
 // Before the quorum leads: who votes with this node, or follows it, must reach it for that.
 Result<void> Node::Body::serve_controllers() {
-  controller_listeners.emplace(ControllerListeners::Deps{cores, settings, handlers, quotas, *connections, publisher(),
-                                                         *quorum, log_sink.levels(), identity.cluster_id, log});
+  controller_listeners.emplace(ControllerListeners::Deps{cores, settings, *security, *certificates, handlers, quotas,
+                                                         *connections, publisher(), *quorum, log_sink.levels(),
+                                                         identity.cluster_id, log});
   auto serving = controller_listeners->start();
   if (serving) note_bound(controller_listeners->bound());
   return serving;
@@ -485,14 +504,17 @@ Node::~Node() = default;
 io::Task<Result<void>> Node::start() {
   Body& body = *body_;
   body.log.info("Transition from SHUTDOWN to STARTING");
-  auto done = co_await body.take_directories();
+  auto done = body.prepare_security();
+  if (done) done = co_await body.take_directories();
   if (done) done = co_await body.make_rooms();
   if (done) body.connections->follow(body.publisher());
+  if (done) body.tasks->spawn(body.certificates->run(body.publisher().image()));
   if (done) body.make_quorum();
   if (done && body.settings.is_controller) done = body.serve_controllers();
   if (done) done = co_await body.quorum->start();
   if (done && body.controller_listeners) body.controller_listeners->on_metadata_loaded();
   if (done) warn_if_acls_are_ignored(body.settings, *body.publisher().image(), body.log);
+  if (done) done = co_await body.certificates->finish_start(body.publisher().image());
   if (done)
     body.partition_alerts.emplace(body.publisher(), body.settings.node_id, body.log.named("state.change.logger"));
   if (done && body.settings.is_broker) done = co_await body.listen();

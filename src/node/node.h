@@ -23,12 +23,16 @@ class Reactor;
 
 namespace highwater::node {
 
+class NodeSecurity;
+
 struct NodeDeps {
   std::vector<io::Reactor*> reactors;  // one per core; they outlive the node and turn by themselves
   LogSink& log;
   std::size_t log_files_per_core = 4096;     // open at a time
   std::int32_t connections_max = INT32_MAX;  // for which there are descriptors
   Instant (*precise_clock)() = nullptr;      // measures request time for quotas; null in the simulator
+
+  std::shared_ptr<const NodeSecurity> security = nullptr;  // null: start() loads it from the settings
 };
 
 struct BoundListener {

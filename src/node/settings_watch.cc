@@ -13,16 +13,19 @@ namespace {
 using metadata::ResourceType;
 
 // The waiting settings with their values, so that another value is news and another key is not.
-configs::ConfigMap waiting(configs::Scope scope, const configs::ConfigMap& set) {
+configs::ConfigMap waiting(configs::Scope scope, const configs::ConfigMap& set, const NodeSecurity& security) {
   configs::ConfigMap result;
   for (const std::string& name : configs::waiting_settings(scope, set)) result.emplace(name, set.at(name));
+  for (const auto& [name, value] : set)
+    if (security.is_unused_tls_key(name, value)) result.emplace(name, value);
   return result;
 }
 
 }  // namespace
 
-SettingsWatch::SettingsWatch(engine::MetadataPublisher& publisher, NodeId node, Logger log)
-    : publisher_(publisher), node_(std::to_string(node)), log_(std::move(log)) {}
+SettingsWatch::SettingsWatch(engine::MetadataPublisher& publisher, NodeId node, const NodeSecurity& security,
+                             Logger log)
+    : publisher_(publisher), node_(std::to_string(node)), security_(security), log_(std::move(log)) {}
 
 SettingsWatch::~SettingsWatch() {
   if (following_) publisher_.unsubscribe(*this);
@@ -45,8 +48,8 @@ void SettingsWatch::tell(const metadata::ConfigResource& resource, const configs
   const bool broker = resource.type == ResourceType::broker && (resource.name.empty() || resource.name == node_);
   if (!topic && !broker) return;
   const auto scope = topic ? configs::Scope::topic : configs::Scope::broker;
-  const configs::ConfigMap names = waiting(scope, now);
-  if (names.empty() || names == waiting(scope, before)) return;
+  const configs::ConfigMap names = waiting(scope, now, security_);
+  if (names.empty() || names == waiting(scope, before, security_)) return;
   std::string list;
   for (const auto& [name, value] : names) list += (list.empty() ? "" : ", ") + name;
   const std::string who = topic                   ? fmt::format("Topic {}", resource.name)

@@ -6,13 +6,14 @@
 #include "engine/metadata_log/metadata_publisher.h"
 #include "foundation/base/log.h"
 #include "machines/configs/topic_settings.h"
+#include "node/security.h"
 
 namespace highwater::node {
 
 class SettingsWatch final : public engine::MetadataListener {
  public:
   // The publisher outlives this.
-  SettingsWatch(engine::MetadataPublisher& publisher, NodeId node, Logger log);
+  SettingsWatch(engine::MetadataPublisher& publisher, NodeId node, const NodeSecurity& security, Logger log);
   ~SettingsWatch();
   SettingsWatch(const SettingsWatch&) = delete;
   SettingsWatch& operator=(const SettingsWatch&) = delete;
@@ -26,6 +27,7 @@ class SettingsWatch final : public engine::MetadataListener {
 
   engine::MetadataPublisher& publisher_;
   std::string node_;
+  const NodeSecurity& security_;
   Logger log_;
   bool following_ = false;
 };

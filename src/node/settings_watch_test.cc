@@ -19,6 +19,7 @@ struct Lines final : LogSink {
 };
 
 struct Rig {
+  NodeSecurity security;
   void configure(metadata::ResourceType type, const std::string& name, const std::string& key,
                  const std::string& value) {
     messages::ConfigRecord record;
@@ -43,7 +44,7 @@ struct Rig {
 
 TEST_CASE("a topic whose settings wait is told of once per change") {
   Rig rig;
-  SettingsWatch watch(rig.publisher, 1, Logger(rig.lines, "test"));
+  SettingsWatch watch(rig.publisher, 1, rig.security, Logger(rig.lines, "test"));
   watch.start();
   rig.configure(metadata::ResourceType::topic, "orders", "flush.ms", "5");
   rig.configure(metadata::ResourceType::topic, "orders", "max.message.bytes", "7");
@@ -57,7 +58,7 @@ TEST_CASE("what was set before the start is told at the start, and never a value
   rig.configure(metadata::ResourceType::broker, "1", "listener.name.x.ssl.keystore.password", "secret");
   rig.configure(metadata::ResourceType::broker, "2", "log.flush.interval.ms", "5");
   rig.configure(metadata::ResourceType::broker, "", "log.flush.interval.ms", "5");
-  SettingsWatch watch(rig.publisher, 1, Logger(rig.lines, "test"));
+  SettingsWatch watch(rig.publisher, 1, rig.security, Logger(rig.lines, "test"));
   watch.start();
   REQUIRE(rig.lines.texts.size() == 2);
   CHECK(rig.lines.texts[0].starts_with("The default of all brokers is configured"));

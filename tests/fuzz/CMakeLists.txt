@@ -13,6 +13,7 @@ target_link_libraries(fuzz_messages PUBLIC golden_fill fuzz_support)
 
 highwater_fuzz(foundation/wire)
 highwater_fuzz(foundation/compress)
+highwater_fuzz(io/tls)
 highwater_fuzz(protocol/messages DEPS fuzz_messages)
 highwater_fuzz(protocol/records)
 highwater_fuzz(machines/group)

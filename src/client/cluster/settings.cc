@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/cluster/security_settings.h"
 #include "foundation/base/whole_number.h"
 
 namespace highwater::client {
@@ -103,9 +104,7 @@ std::optional<io::Address> parse_server(std::string_view text) {
 }
 
 void read_channel(SettingReader& reader, link::ChannelOptions& channel) {
-  const std::string protocol = reader.word("security.protocol", "PLAINTEXT");
-  if (lower_case(protocol) != "plaintext")
-    reader.refuse({.key = "security.protocol", .value = protocol, .why = Why::not_built, .choices = {}});
+  read_security(reader, channel.security);
   channel.client_id = reader.text("client.id", channel.client_id);
   channel.request_timeout = reader.milliseconds("request.timeout.ms", 30'000);
   channel.connect_timeout = reader.milliseconds("socket.connection.setup.timeout.ms", 10'000);

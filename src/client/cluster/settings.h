@@ -24,7 +24,7 @@ struct WrongSetting {
     too_high,        // above `highest`
     no_flag,         // neither true nor false
     no_choice,       // none of `choices`
-    not_built,       // of security.protocol: only PLAINTEXT is
+    security,        // `reason` names the TLS or SASL setting at fault
     needs_all_acks,  // enable.idempotence
     too_many_in_flight,
     needs_idempotence,  // transactional.id
@@ -44,6 +44,7 @@ class SettingReader {
  public:
   explicit SettingReader(Properties settings) : settings_(std::move(settings)) {}
 
+  const Properties& all() const { return settings_; }
   bool has(std::string_view key) const { return settings_.contains(key); }
   // Without blanks around it.
   std::string text(std::string_view key, std::string_view otherwise) const;

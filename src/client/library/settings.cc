@@ -30,8 +30,7 @@ std::string sentence_about(const client::WrongSetting& wrong) {
       return told + " is not true or false";
     case Why::no_choice:
       return fmt::format("{} is not one of {}", told, wrong.choices);
-    case Why::not_built:
-      return told + " is not built yet: only PLAINTEXT is";
+    case Why::security:
     case Why::invalid:
       return fmt::format("{}: {}", told, wrong.reason);
     case Why::needs_all_acks:

@@ -23,6 +23,7 @@ link::ChannelOptions channel_options(const TxnPeers::Options& options) {
   channel.client_id = fmt::format("broker-{}-txn-marker-sender", options.node_id);
   channel.connect_timeout = connect_timeout;
   channel.request_timeout = options.answer_timeout;
+  channel.security = options.security;
   return channel;
 }
 

@@ -41,6 +41,7 @@ class TxnPeers {
     NodeId node_id = no_node;
     std::string listener = "PLAINTEXT";                  // inter.broker.listener.name
     Duration answer_timeout = Duration::from_ms(5'000);  // then it is asked again, maybe of another node
+    link::Security security = {};
   };
   // `image` is the newest of this core: where brokers listen.
   TxnPeers(io::Reactor& reactor, const metadata::ImageHandle& image, Options options);

@@ -15,6 +15,7 @@ link::ChannelOptions channel_options(const FetcherOptions& options) {
   channel.client_id = fmt::format("broker-{}-fetcher-0", options.node_id);
   channel.connect_timeout = connect_timeout;
   channel.request_timeout = options.answer_timeout;
+  channel.security = options.security;
   return channel;
 }
 

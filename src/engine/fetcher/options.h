@@ -6,11 +6,13 @@
 
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
+#include "link/security.h"
 
 namespace highwater::engine {
 
 struct FetcherOptions {
   NodeId node_id = no_node;
+  link::Security security = {};
   std::string listener = "PLAINTEXT";                   // inter.broker.listener.name
   Duration wait_max = Duration::from_ms(500);           // replica.fetch.wait.max.ms
   std::int32_t min_bytes = 1;                           // replica.fetch.min.bytes

@@ -21,6 +21,7 @@ ControllerLink::ControllerLink(io::Reactor& reactor, ControllerLinkOptions optio
 link::ChannelOptions ControllerLink::channel_options() const {
   link::ChannelOptions options;
   options.client_id = options_.client_id;
+  options.security = options_.security;
   options.connect_timeout = options_.request_timeout;
   options.request_timeout = options_.request_timeout;
   return options;

@@ -33,6 +33,7 @@ struct ControllerLinkOptions {
   // Kafka: half of broker.session.timeout.ms.
   Duration own_timeout = Duration::from_ms(4500);
   Duration forwarded_timeout = Duration::from_ms(30'000);  // controller.socket.timeout.ms, for forwarded requests
+  link::Security security = {};
 };
 
 class ControllerLink {

@@ -1,17 +1,24 @@
 // The descriptor behind a FilePart: one of its own, so that it may be closed on whatever core sent the last byte.
 #pragma once
 
+#include <unistd.h>
+
 #include <utility>
 
-#include "foundation/base/file_part.h"
 #include "io/linux/descriptor.h"
+#include "io/readable_file_handle.h"
 
 namespace highwater::io {
 
-class SentFile final : public FileHandle {
+class SentFile final : public ReadableFileHandle {
  public:
   explicit SentFile(Descriptor fd) : fd_(std::move(fd)) {}
   int fd() const { return fd_.get(); }
+  Slice read(std::uint64_t offset, std::size_t length) const override {
+    Slice bytes = Slice::allocate(length);
+    const ssize_t count = ::pread(fd(), bytes.writable().data(), length, static_cast<off_t>(offset));
+    return count > 0 ? bytes.part(0, static_cast<std::size_t>(count)) : Slice();
+  }
 
  private:
   Descriptor fd_;

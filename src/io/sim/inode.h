@@ -20,6 +20,7 @@
 #include "foundation/base/random.h"
 #include "foundation/base/slice.h"
 #include "foundation/base/time.h"
+#include "io/readable_file_handle.h"
 
 namespace highwater::io::sim {
 
@@ -100,8 +101,9 @@ struct Inode {
 };
 
 // What a FilePart names here.
-struct SentInode final : FileHandle {
+struct SentInode final : ReadableFileHandle {
   explicit SentInode(InodePtr named) : inode(std::move(named)) {}
+  Slice read(std::uint64_t offset, std::size_t length) const override { return inode->file.read(offset, length); }
   const InodePtr inode;
 };
 

@@ -216,16 +216,6 @@ Result<void> check_unbuilt(const ConfigReader& config) {
       "remote.storage.enable=true has a replica on this node");
 }
 
-Result<void> check_security(const BrokerSettings& settings) {
-  for (const Endpoint& listener : settings.listeners)
-    if (listener.protocol != SecurityProtocol::plaintext)
-      return failure(
-          fmt::format("listener {} asks for {}, which this version of Highwater cannot speak yet: use "
-                      "PLAINTEXT in listener.security.protocol.map",
-                      listener.name, security_protocol_name(listener.protocol)));
-  return {};
-}
-
 }  // namespace
 
 Result<void> check_class(std::string_view key, std::string_view name) {
@@ -249,8 +239,7 @@ Result<void> check_rules(const BrokerSettings& settings, const ConfigReader& con
   if (auto checked = check_connections(settings, config); !checked) return checked;
   if (auto checked = check_recording_level(config); !checked) return checked;
   if (auto checked = check_coordinators(config); !checked) return checked;
-  if (auto checked = check_unbuilt(config); !checked) return checked;
-  return check_security(settings);
+  return check_unbuilt(config);
 }
 
 }  // namespace highwater::configs

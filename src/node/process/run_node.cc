@@ -22,6 +22,7 @@
 #include "node/process/first_start.h"
 #include "node/process/signals.h"
 #include "node/process/supervisor.h"
+#include "node/security.h"
 
 namespace highwater::node {
 namespace {
@@ -59,7 +60,7 @@ std::string clients_table(const Node& node) {
 class NodeProcess final : public SignalListener {
  public:
   NodeProcess(const LoadedConfig& config, io::Cores& cores, LogWriter& log, const Supervisor& supervisor,
-              std::size_t descriptors)
+              std::size_t descriptors, std::shared_ptr<const NodeSecurity> security)
       : config_(config),
         cores_(cores),
         reactor_(cores.reactor(0)),
@@ -67,7 +68,7 @@ class NodeProcess final : public SignalListener {
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
         node_(config.settings, NodeDeps{reactors_of(cores), log, log_files_per_core(descriptors, cores.size()),
-                                        connections_max(descriptors), precise_now}),
+                                        connections_max(descriptors), precise_now, std::move(security)}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
@@ -206,6 +207,11 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
   const Supervisor supervisor = Supervisor::from_environment();
   LogWriter log(log_options);
   const Logger logger(log, "kafka.server.KafkaRaftServer");
+  const auto security = NodeSecurity::load(config.settings, logger);
+  if (!security) {
+    fmt::print(stderr, "highwater: {}\n", security.error().text);
+    return ExitStatus::bad_configuration;
+  }
   const std::size_t descriptors = raise_descriptor_limit();
   auto cores = io::Cores::start(core_count(config.settings.own.cores), {});
   if (!cores) {
@@ -214,7 +220,7 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
   }
   logger.info("Highwater {} speaks Kafka 4.3; {} core(s), files by {}", HIGHWATER_VERSION, (*cores)->size(),
               (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
-  NodeProcess process(config, **cores, log, supervisor, descriptors);
+  NodeProcess process(config, **cores, log, supervisor, descriptors, *security);
   const SignalWatch signals(process);
   const ExitStatus status = process.run(manner);
   if (status != ExitStatus::clean || after_signal == AfterSignal::status_clean) return status;

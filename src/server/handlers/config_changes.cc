@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "io/reactor.h"
 #include "machines/configs/alter_op.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/configs/dynamic_broker.h"
@@ -14,6 +15,7 @@
 #include "machines/controller/refusals.h"
 #include "server/handlers/broker_names.h"
 #include "server/handlers/logger_changes.h"
+#include "server/network/config_validator.h"
 
 namespace highwater::server {
 namespace {
@@ -129,7 +131,9 @@ Verdict check_broker(const AskedChange& change, ChangeKind kind, const RequestCo
   const configs::ConfigMap& stored = context.image->configs(ResourceType::broker, change.name);
   const Proposal proposal = propose(change, kind, configs::usable_dynamic_configs(stored, level));
   if (proposal.refusal) return proposal.refusal;
-  const auto checked = configs::check_broker_change(layers, level, proposal.configs);
+  auto checked = configs::check_broker_change(layers, level, proposal.configs);
+  if (checked && level == configs::BrokerLevel::one_broker && context.doors.config_validator != nullptr)
+    checked = context.doors.config_validator->validate(layers, proposal.configs, context.doors.reactor->wall_now());
   if (!checked) return malformed(checked.error().text);
   return std::nullopt;
 }

@@ -31,12 +31,14 @@ namespace highwater::server {
 class Authorizer;
 class BelongingsKeeper;
 class ClientQuotas;
+class ConfigValidator;
 class FetchSessions;
 class TopicCreation;
 
 struct Doors {
   io::Reactor* reactor = nullptr;
   const configs::BrokerSettings* settings = nullptr;
+  const ConfigValidator* config_validator = nullptr;
   std::string cluster_id;
   engine::MetadataPublisher* metadata = nullptr;
   engine::PartitionRouter* partitions = nullptr;  // null on a node that is no broker

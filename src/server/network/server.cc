@@ -92,12 +92,15 @@ io::Task<void> Server::stop() {
   for (Listening& listening : listening_) listening.listener->close();
   // finish() may close a connection, but it leaves the list only when its own coroutine resumes.
   for (const Seat& seat : seats_) seat.connection->finish();
+  for (const auto& [listener, pending] : handshakes_)
+    for (const Handshake& handshake : pending) handshake.socket->close();
   background_.spawn(close_late(reactor_.now() + stop_time_max));
   co_await serving_.drained();
 }
 
 io::Task<void> Server::accept(Listening& listening) {
   for (;;) {
+    if (listening.spec->tls != nullptr) co_await wait_for_handshake_slot(*listening.spec);
     auto socket = co_await listening.listener->accept();
     if (socket) {
       co_await admit(std::move(*socket), *listening.spec);
@@ -139,6 +142,7 @@ io::Task<void> Server::admit(std::unique_ptr<io::Socket> socket, const ListenerS
 
 void Server::take(std::unique_ptr<io::Socket> socket, const ListenerSpec& listener) {
   ++room_.counters.accepted;
+  if (listener.tls != nullptr) return serving_.spawn(serve_tls(std::move(socket), listener));
   serving_.spawn(serve_one(Connection::accepted(room_, std::move(socket), listener.info), listener));
 }
 
@@ -159,7 +163,7 @@ io::Task<void> Server::serve_one(ConnectionParts parts, const ListenerSpec& list
   if (const auto destination = connection.destination()) {
     hand_over(connection, listener, *destination);
   } else {
-    leave(connection, seat);
+    leave(connection.peer().address, seat);
   }
 }
 
@@ -182,7 +186,7 @@ void Server::hand_over(Connection& connection, const ListenerSpec& listener, eng
 
 void Server::take_over(MovingConnection connection) {
   const ListenerSpec& listener = options_.listeners[connection.listener];
-  if (stopping_ || !reactor_.network().adopt(*connection.parts.socket)) {
+  if (stopping_ || !adopt(*connection.parts.socket, listener)) {
     if (listener.connections != nullptr)
       listener.connections->depart(options_.core, listener.number, connection.parts.peer.address);
     return;
@@ -195,10 +199,10 @@ void Server::take_over(MovingConnection connection) {
   serving_.spawn(serve_one(std::move(connection.parts), listener));
 }
 
-void Server::leave(Connection& connection, const Seat& seat) {
+void Server::leave(const std::string& address, const Seat& seat) {
   ConnectionOwner* owner = seat.listener->connections;
   if (owner == nullptr) return;
-  owner->depart(options_.core, seat.listener->number, connection.peer().address);
+  owner->depart(options_.core, seat.listener->number, address);
   if (!seat.makes_room) return;
   const auto clearance = std::ranges::find(clearances_, owner, &Clearance::owner);
   if (--clearance->open > 0) return;
@@ -210,11 +214,12 @@ void Server::make_room(ConnectionOwner& owner, std::size_t count) {
   std::vector<Seat*> candidates;
   for (Seat& seat : seats_)
     if (seat.listener->connections == &owner && owner.closable(seat.listener->number)) candidates.push_back(&seat);
-  count = std::min(count, candidates.size());
-  if (count == 0) return owner.closed(options_.core);
-  std::ranges::nth_element(candidates, candidates.begin() + static_cast<std::ptrdiff_t>(count - 1), {},
+  const std::size_t evicted = evict_handshakes(owner, count);
+  count = std::min(count - evicted, candidates.size());
+  if (count + evicted == 0) return owner.closed(options_.core);
+  std::ranges::nth_element(candidates, candidates.begin() + static_cast<std::ptrdiff_t>(count), {},
                            [](const Seat* seat) { return seat->connection->last_active(); });
-  clearances_.push_back({&owner, count});
+  clearances_.push_back({&owner, count + evicted});
   for (std::size_t i = 0; i < count; ++i) {
     candidates[i]->makes_room = true;
     candidates[i]->connection->close();

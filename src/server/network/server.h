@@ -3,6 +3,8 @@
 // their partitions. Kafka: SocketServer.
 #pragma once
 
+#include <list>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,9 +13,15 @@
 #include "foundation/base/result.h"
 #include "io/socket.h"
 #include "io/task.h"
+#include "io/tls/handshake_queue.h"
 #include "server/network/connection.h"
 #include "server/network/connection_exchange.h"
 #include "server/network/connection_owner.h"
+
+namespace highwater::io::tls {
+class ContextSource;
+class PrincipalMapper;
+}  // namespace highwater::io::tls
 
 namespace highwater::server {
 
@@ -22,6 +30,9 @@ struct ListenerSpec {
   io::Address address;                     // port 0: any; ask bound() afterwards
   ConnectionOwner* connections = nullptr;  // null: as many as come
   std::uint32_t number = 0;                // what the owner of the connections calls this listener
+
+  std::shared_ptr<const io::tls::ContextSource> tls = nullptr;
+  std::shared_ptr<const io::tls::PrincipalMapper> principal_mapper = nullptr;  // null: certificates name no user
 };
 
 struct ServerOptions {
@@ -71,6 +82,11 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
     const ListenerSpec* listener;
     bool makes_room = false;  // closed for a connection that matters more
   };
+  struct Handshake {
+    io::Socket* socket;
+    Instant started;
+    bool makes_room = false;
+  };
   // An order to make room that is being carried out.
   struct Clearance {
     ConnectionOwner* owner;
@@ -93,7 +109,13 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   void shed_stuck_answers();
   io::Task<void> watch_deadlines();
   io::Task<void> close_late(Instant deadline);
-  void leave(Connection& connection, const Seat& seat);
+  void leave(const std::string& address, const Seat& seat);
+
+  // In server_tls.cc.
+  io::Task<void> wait_for_handshake_slot(const ListenerSpec& listener);
+  io::Task<void> serve_tls(std::unique_ptr<io::Socket> transport, const ListenerSpec& listener);
+  std::size_t evict_handshakes(const ConnectionOwner& owner, std::size_t count);
+  io::IoStatus adopt(io::Socket& socket, const ListenerSpec& listener);
 
   io::Reactor& reactor_;
   Logger log_;
@@ -103,6 +125,8 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   std::vector<Bound> bound_;
   std::vector<Seat> seats_;  // in no special order; each connection knows its place
   std::vector<Clearance> clearances_;
+  std::map<const ListenerSpec*, std::list<Handshake>> handshakes_;  // oldest first
+  io::tls::HandshakeQueue handshake_queue_{reactor_};
   std::size_t held_ = 0;
   bool stopping_ = false;
   io::TaskGroup background_;

@@ -198,15 +198,20 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   const std::string place = is_told ? io::address_text(known->second) : servers_;
   if (error == link::LinkError::malformed)
     return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?", place);
+  if (error == link::LinkError::disconnected && !is_told && cluster_->options().channel.security.tls != nullptr)
+    return fmt::format(
+        "{} closed the connection: security.protocol=SSL or SASL_SSL does not work on a PLAINTEXT listener", place);
   if (!is_told && node != no_node && !cluster_->brokers().empty())
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told)
     return fmt::format("Broker {} says that it is at {}, where it cannot be reached: see its advertised.listeners",
                        node, place);
-  return fmt::format("No answer from {}: is the server running, and is this its port?{}", place,
-                     for_people_ || options_.call_timeout == Duration{}
-                         ? ""
-                         : fmt::format(" Trying for {} s", options_.call_timeout.ms() / 1000));
+  return fmt::format(
+      "No answer from {}: is the server running, and is this its port?{}{}", place,
+      error == link::LinkError::disconnected ? " If it requires TLS or SASL, set security.protocol." : "",
+      for_people_ || options_.call_timeout == Duration{}
+          ? ""
+          : fmt::format(" Trying for {} s", options_.call_timeout.ms() / 1000));
 }
 
 }  // namespace highwater::tools

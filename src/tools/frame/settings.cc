@@ -26,7 +26,7 @@ std::string reason_of(const client::WrongSetting& wrong) {
       return wrong.reason;
     case Why::no_choice:
       break;
-    case Why::not_built:
+    case Why::security:
     case Why::needs_all_acks:
     case Why::too_many_in_flight:
     case Why::needs_idempotence:
@@ -43,8 +43,7 @@ std::string reason_of(const client::WrongSetting& wrong) {
 
 std::string sentence_about(const client::WrongSetting& wrong) {
   using Why = client::WrongSetting::Why;
-  if (wrong.why == Why::not_built)
-    return fmt::format("{}={} is not built yet: only PLAINTEXT is", wrong.key, wrong.value);
+  if (wrong.why == Why::security) return fmt::format("{}={}: {}", wrong.key, wrong.value, wrong.reason);
   if (wrong.why == Why::needs_all_acks)
     return "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.";
   if (wrong.why == Why::too_many_in_flight)

@@ -1,0 +1,222 @@
+#include "io/tls/tls_socket.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "io/readable_file_handle.h"
+
+namespace highwater::io::tls {
+namespace {
+
+constexpr std::size_t record_bytes = 16 << 10;
+constexpr std::size_t record_overhead_max = 96;
+// Encrypted for one system call, and so the most that waits here for a slow peer.
+constexpr std::size_t write_batch_bytes = 8 * record_bytes;
+// Tiny records must not let one peer occupy the loop (rule L1).
+constexpr std::size_t records_per_read_max = 256;
+
+HandshakeResult handshake_error(HandshakeError::Kind kind, std::string text) {
+  return std::unexpected(HandshakeError{kind, std::move(text)});
+}
+
+}  // namespace
+
+TlsSocket::TlsSocket(Reactor& reactor, std::unique_ptr<Socket> transport, const Context& context, std::string host)
+    : reactor_(&reactor),
+      transport_(std::move(transport)),
+      session_(std::make_shared<Session>(context, std::move(host))),
+      role_(context.role()) {}
+
+Task<HandshakeResult> TlsSocket::handshake(HandshakeQueue& queue, Instant deadline) {
+  using enum HandshakeError::Kind;
+  TaskGroup timer(reactor_->ready());
+  timer.spawn(close_at(deadline));
+  std::size_t received = 0;
+  for (bool needs_input = role_ == Role::server;; needs_input = true) {
+    if (needs_input) {
+      const IoResult<Slice> bytes = co_await receive_flight();
+      if (!bytes) break;
+      if (received >= handshake_bytes_max) co_return handshake_error(rejected, "the handshake is larger than 64 KiB");
+      received += bytes->size();
+      session_->feed(bytes->view());
+    }
+    co_await queue.advance(session_);
+    const IoStatus sent = co_await send_flight();
+    if (session_->state() == Session::State::failed) co_return handshake_error(rejected, session_->error());
+    if (!sent || closed_ || session_->state() == Session::State::closed_by_peer) break;
+    established_ = session_->state() == Session::State::established;
+    if (established_) co_return HandshakeResult();
+  }
+  if (reactor_->now() >= deadline) co_return handshake_error(timed_out, "the handshake timed out");
+  co_return handshake_error(disconnected, "the connection was closed during the handshake");
+}
+
+Task<void> TlsSocket::linger(Instant deadline) {
+  TaskGroup timer(reactor_->ready());
+  timer.spawn(close_at(deadline));
+  transport_->shutdown_write();
+  for (std::size_t discarded = 0; discarded < handshake_bytes_max;) {
+    const IoResult<Slice> bytes = co_await receive_flight();
+    if (!bytes) break;
+    discarded += bytes->size();
+  }
+}
+
+Task<void> TlsSocket::close_at(Instant deadline) {
+  co_await reactor_->sleep_until(deadline);
+  close();
+}
+
+Task<IoStatus> TlsSocket::send_flight() {
+  IoStatus status = flush();
+  while (status && !session_->output().empty()) {
+    status = co_await transport_->writable();
+    if (status) status = flush();
+  }
+  co_return status;
+}
+
+Task<IoResult<Slice>> TlsSocket::receive_flight() {
+  for (;;) {
+    const IoStatus status = co_await transport_->readable();
+    if (!status) co_return std::unexpected(status.error());
+    Slice buffer = Slice::allocate(record_bytes / 2);
+    const auto count = transport_->try_read(buffer.writable());
+    if (!count) co_return std::unexpected(count.error());
+    if (!count->has_value()) continue;
+    if (**count == 0) co_return std::unexpected(IoError::closed);
+    co_return buffer.part(0, **count);
+  }
+}
+
+IoStatus TlsSocket::attach(Reactor& reactor) {
+  reactor_ = &reactor;
+  return reactor.network().adopt(*transport_);
+}
+
+Future<IoStatus> TlsSocket::readable() {
+  if (closed_ || next_read_ == NextRead::after_transport) return transport_->readable();
+  if (next_read_ == NextRead::now) return Future<IoStatus>::ready({});
+  next_read_ = NextRead::now;
+  auto [promise, future] = reactor_->make_future<IoStatus>();
+  reactor_->post([waiter = std::move(promise)]() mutable { waiter.complete({}); });
+  return std::move(future);
+}
+
+std::size_t TlsSocket::pull(MutableBytes buffer) {
+  if (transport_drained_ || transport_ended_ || read_error_ || pull_budget_ == 0) return 0;
+  const auto result = transport_->try_read(buffer);
+  if (!result) {
+    read_error_ = result.error();
+    return 0;
+  }
+  const std::size_t count = result->value_or(0);
+  transport_ended_ = result->has_value() && count == 0;
+  transport_drained_ = count < buffer.size();
+  pull_budget_ -= std::min(pull_budget_, count);
+  return count;
+}
+
+IoResult<std::optional<std::size_t>> TlsSocket::try_read(MutableBytes buffer) {
+  if (closed_) return std::unexpected(IoError::closed);
+  HW_CHECK(established_);
+  transport_drained_ = false;
+  pull_budget_ = 2 * (buffer.size() + record_bytes);
+  std::size_t total = 0;
+  bool starved = false;
+  for (std::size_t records = 0; total < buffer.size() && !starved && records < records_per_read_max; ++records) {
+    const std::size_t count = session_->read(buffer.subspan(total), *this);
+    total += count;
+    starved = count == 0;
+  }
+  // Reading can produce alerts, which must not pile up for a peer that takes nothing.
+  if (session_->state() == Session::State::failed || session_->output().size() > 2 * write_batch_bytes)
+    read_error_ = IoError::reset;
+  // Many clients close without close_notify. Kafka's framing detects a truncated message.
+  const bool ended = transport_ended_ || session_->state() == Session::State::closed_by_peer;
+  if (total == buffer.size() || ended || read_error_) {
+    next_read_ = NextRead::now;
+  } else {
+    next_read_ = starved && transport_drained_ ? NextRead::after_transport : NextRead::next_turn;
+  }
+  if (total == 0 && read_error_) return std::unexpected(*read_error_);
+  if (total == 0 && !ended) return std::optional<std::size_t>();
+  return total;
+}
+
+// Encrypts the first `total` bytes. Small pieces are gathered into full records; large ones are not copied.
+void TlsSocket::encrypt(std::span<const ByteView> head, ByteView tail, std::size_t total) {
+  session_->reserve_output(total + (total / record_bytes + 1) * record_overhead_max);
+  std::array<std::uint8_t, record_bytes> record;
+  std::size_t gathered = 0;
+  for (std::size_t i = 0; total > 0; ++i) {
+    ByteView piece = i < head.size() ? head[i] : tail;
+    piece = piece.first(std::min(piece.size(), total));
+    while (!piece.empty()) {
+      std::size_t count = piece.size() == total ? total : piece.size() / record_bytes * record_bytes;
+      if (gathered == 0 && count > 0) {
+        session_->write(piece.first(count));
+      } else {
+        count = std::min(piece.size(), record_bytes - gathered);
+        std::copy_n(piece.data(), count, record.data() + gathered);
+        gathered += count;
+        if (gathered == record_bytes || count == total) session_->write({record.data(), std::exchange(gathered, 0)});
+      }
+      piece = piece.subspan(count);
+      total -= count;
+    }
+  }
+}
+
+IoResult<std::size_t> TlsSocket::try_send(std::span<const ByteView> head, const FilePart& part) {
+  if (closed_) return std::unexpected(IoError::closed);
+  HW_CHECK(established_);
+  if (const IoStatus flushed = flush(); !flushed) return std::unexpected(flushed.error());
+  std::size_t total = 0;
+  for (const ByteView piece : head) total += piece.size();
+  if (!session_->output().empty() || total + part.length == 0) return std::size_t{0};
+  if (std::exchange(last_byte_unreported_, false)) return std::size_t{1};
+
+  Slice tail;
+  if (part.length > 0 && total < write_batch_bytes) {
+    const auto& file = static_cast<const ReadableFileHandle&>(*part.file);
+    tail = file.read(part.offset, std::min(part.length, write_batch_bytes - total));
+    if (tail.empty()) return std::unexpected(IoError::other);
+  }
+  total = std::min(total + tail.size(), write_batch_bytes);
+  encrypt(head, tail.view(), total);
+  if (session_->state() == Session::State::failed) return std::unexpected(IoError::reset);
+  if (const IoStatus flushed = flush(); !flushed) return std::unexpected(flushed.error());
+  last_byte_unreported_ = !session_->output().empty();
+  return last_byte_unreported_ ? total - 1 : total;
+}
+
+IoStatus TlsSocket::flush() {
+  const ByteView output = session_->output();
+  if (output.empty()) return {};
+  const auto count = transport_->try_write({&output, 1});
+  if (!count) return std::unexpected(count.error());
+  session_->consume_output(*count);
+  return {};
+}
+
+// Best effort: the end of the TCP stream tells the peer the same.
+void TlsSocket::notify_close() {
+  if (!established_ || closed_) return;
+  session_->write_close_notify();
+  static_cast<void>(flush());
+}
+
+void TlsSocket::shutdown_write() {
+  notify_close();
+  transport_->shutdown_write();
+}
+
+void TlsSocket::close() {
+  notify_close();
+  closed_ = true;
+  transport_->close();
+}
+
+}  // namespace highwater::io::tls

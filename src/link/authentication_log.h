@@ -1,0 +1,28 @@
+// Logs why a node's outgoing connections fail to authenticate. They are retried constantly, so each peer gets at most
+// one line in ten seconds. Thread-safe.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "foundation/base/log.h"
+#include "io/socket.h"
+
+namespace highwater::link {
+
+class AuthenticationLog {
+ public:
+  explicit AuthenticationLog(Logger log) : log_(std::move(log)) {}
+
+  void report(const io::Address& peer, std::string_view cause, Instant now);
+
+ private:
+  Logger log_;
+  std::mutex mutex_;
+  std::map<std::string, Instant> quiet_until_;
+};
+
+}  // namespace highwater::link

@@ -1,0 +1,114 @@
+#include "node/certificate_reloader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/utf8.h"
+#include "io/on_worker.h"
+#include "io/tls/session.h"
+#include "machines/configs/dynamic_broker.h"
+#include "node/listener_tls.h"
+
+namespace highwater::node {
+namespace {
+
+constexpr Duration store_poll_interval = Duration::from_ms(500);
+constexpr Duration expiry_check_interval = Duration::from_seconds(3600);
+constexpr Duration expiry_notice = expiry_check_interval * 24 * 14;
+
+struct ReloadJob {
+  std::shared_ptr<ListenerTls> listener;
+  Properties config;
+  ListenerTls::Phase phase = ListenerTls::Phase::starting;
+  WallTime now;
+  Result<ListenerTls::Reload> result;
+
+  void run() { result = listener->reload(config, phase, now); }
+};
+
+}  // namespace
+
+CertificateReloader::CertificateReloader(io::Reactor& reactor, const configs::BrokerSettings& settings,
+                                         const NodeSecurity& security, Logger log)
+    : reactor_(reactor), settings_(settings), log_(std::move(log)) {
+  for (const auto& listener : security.tls_listeners()) watched_.push_back({listener, {}, {}});
+}
+
+io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
+  while (!watched_.empty()) {
+    for (Watched& watched : watched_) {
+      const Result<void> reloaded = co_await reload(watched, image);
+      const std::string error = reloaded ? "" : reloaded.error().text;
+      if (std::exchange(watched.logged_error, error) != error && !reloaded)
+        log_.error("Listener {} keeps its previous TLS configuration: {}", watched.listener->name(), error);
+      warn_about_expiry(watched);
+    }
+    co_await reactor_.sleep_until(reactor_.now() + store_poll_interval);
+  }
+}
+
+io::Task<Result<void>> CertificateReloader::reload(Watched& watched, const metadata::ImageHandle& image) {
+  constexpr auto broker = metadata::ResourceType::broker;
+  const auto job = std::make_shared<ReloadJob>();
+  job->listener = watched.listener;
+  job->config = configs::effective_broker_configs(
+      {settings_.text, image->configs(broker, ""), image->configs(broker, std::to_string(settings_.node_id))});
+  if (serving_) job->phase = ListenerTls::Phase::serving;
+  job->now = reactor_.wall_now();
+  co_await io::on_worker(reactor_, job, &ReloadJob::run);
+  if (!job->result) co_return failure(printable(job->result.error().text));
+  if (*job->result == ListenerTls::Reload::replaced) {
+    const auto certificates = watched.listener->certificates();
+    log_.info("Listener {} reloaded its TLS configuration{}", watched.listener->name(),
+              certificates.empty() ? "" : "; the certificate is valid until " + certificates.front().expiry);
+    watched.next_expiry_check = {};
+  }
+  co_return Result<void>();
+}
+
+io::Task<Result<void>> CertificateReloader::finish_start(const metadata::ImageHandle& image) {
+  for (Watched& watched : watched_) {
+    const ListenerTls& listener = *watched.listener;
+    const Result<void> reloaded = co_await reload(watched, image);
+    if (!reloaded)
+      co_return failure(
+          fmt::format("dynamic configuration of listener {}: {}", listener.name(), reloaded.error().text));
+    const io::tls::ContextHandle client = listener.client()->current();
+    const io::tls::ContextHandle server = listener.server()->current();
+    if (listener.name() != settings_.inter_broker_listener_name || client == nullptr || server == nullptr) continue;
+    if (const auto accepted = try_handshake(*client, *server); !accepted)
+      co_return failure(fmt::format("listener {}: brokers with these stores cannot connect to each other: {}",
+                                    listener.name(), accepted.error().text));
+  }
+  serving_ = true;
+  co_return Result<void>();
+}
+
+void CertificateReloader::warn_about_expiry(Watched& watched) {
+  if (reactor_.now() < watched.next_expiry_check) return;
+  watched.next_expiry_check = reactor_.now() + expiry_check_interval;
+  for (const io::tls::CertificateInfo& certificate : watched.listener->certificates()) {
+    const std::int64_t left = certificate.not_after.ms - reactor_.wall_now().ms;
+    // Short-lived certificates are renewed late by design.
+    if (left > std::min(expiry_notice.ms(), (certificate.not_after.ms - certificate.not_before.ms) / 5)) continue;
+    log_.warn("The certificate of listener {} ({}) {} at {}; replace its key store", watched.listener->name(),
+              printable(certificate.subject), left < 0 ? "expired" : "expires", certificate.expiry);
+  }
+}
+
+Result<void> CertificateReloader::validate(const configs::BrokerLayers& current, const Properties& proposed,
+                                           WallTime now) const {
+  const Properties before = configs::effective_broker_configs(current);
+  const Properties after = configs::effective_broker_configs({current.file, current.all_brokers, proposed});
+  for (const Watched& watched : watched_) {
+    const ListenerTls& listener = *watched.listener;
+    // Setting the same path again is Kafka's way to ask for a reload, so equal values are validated too.
+    const bool has_dynamic_keys = listener.settings_from(proposed) != listener.settings_from({});
+    if (!has_dynamic_keys && listener.settings_from(before) == listener.settings_from(after)) continue;
+    if (const auto valid = listener.validate(after, now); !valid)
+      return failure(fmt::format("Invalid TLS configuration for listener {}: {}", listener.name(), valid.error().text));
+  }
+  return {};
+}
+
+}  // namespace highwater::node

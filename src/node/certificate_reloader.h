@@ -1,0 +1,46 @@
+// Keeps a node's TLS contexts current: follows the store files and the dynamic broker configuration, and warns before a
+// certificate expires. Lives on core 0 and loads stores on its worker thread.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "foundation/base/log.h"
+#include "io/reactor.h"
+#include "machines/metadata/image.h"
+#include "node/security.h"
+#include "server/network/config_validator.h"
+
+namespace highwater::node {
+
+class CertificateReloader final : public server::ConfigValidator {
+ public:
+  CertificateReloader(io::Reactor& reactor, const configs::BrokerSettings& settings, const NodeSecurity& security,
+                      Logger log);
+
+  // Polls until the task is destroyed. `image` is the handle that the core's publisher updates.
+  io::Task<void> run(const metadata::ImageHandle& image);
+  // Applies the stored dynamic configuration. Call when the metadata has caught up, before clients are served.
+  io::Task<Result<void>> finish_start(const metadata::ImageHandle& image);
+
+  Result<void> validate(const configs::BrokerLayers& current, const Properties& proposed, WallTime now) const override;
+
+ private:
+  struct Watched {
+    std::shared_ptr<ListenerTls> listener;
+    std::string logged_error;
+    Instant next_expiry_check;
+  };
+
+  io::Task<Result<void>> reload(Watched& watched, const metadata::ImageHandle& image);
+  void warn_about_expiry(Watched& watched);
+
+  io::Reactor& reactor_;
+  const configs::BrokerSettings& settings_;
+  Logger log_;
+  std::vector<Watched> watched_;
+  bool serving_ = false;
+};
+
+}  // namespace highwater::node

@@ -1,0 +1,116 @@
+#include "node/security.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "foundation/base/utf8.h"
+#include "link/authentication_log.h"
+#include "machines/configs/endpoints.h"
+#include "machines/configs/waiting.h"
+#include "node/listener_tls.h"
+#include "server/network/server.h"
+
+namespace highwater::node {
+namespace {
+
+using configs::SecurityProtocol;
+
+bool is_loopback(std::string_view host) { return host == "localhost" || host == "::1" || host.starts_with("127."); }
+
+std::optional<std::string> cleartext_warning(const configs::ConfigMap& config, const configs::Endpoint& listener) {
+  if (listener.protocol == SecurityProtocol::plaintext && !is_loopback(listener.host))
+    return fmt::format(
+        "Listener {} accepts connections from other machines without encryption or authentication; use SSL or SASL_SSL "
+        "unless the network is trusted.",
+        listener.name);
+  if (listener.protocol != SecurityProtocol::sasl_plaintext) return std::nullopt;
+  auto mechanisms = config.find(listener_prefix(listener.name) + "sasl.enabled.mechanisms");
+  if (mechanisms == config.end()) mechanisms = config.find("sasl.enabled.mechanisms");
+  if (mechanisms == config.end()) return std::nullopt;
+  for (const std::string& mechanism : configs::parse_list(mechanisms->second))
+    if (mechanism == "PLAIN" || mechanism == "OAUTHBEARER")
+      return fmt::format(
+          "Listener {} offers {} without TLS, so credentials cross the network in clear text; use SASL_SSL.",
+          listener.name, mechanism);
+  return std::nullopt;
+}
+
+// The rules of the configuration refuse the key without a prefix.
+Result<void> check_principal_builder(const configs::ConfigMap& config, const std::string& listener) {
+  const std::string key = "principal.builder.class";
+  const auto found = config.find(listener_prefix(listener) + key);
+  if (found == config.end() || configs::is_default(*configs::find_config(configs::Scope::broker, key), found->second))
+    return {};
+  return failure(fmt::format("{}={}: Java classes cannot be loaded; use principal mapping rules instead", found->first,
+                             found->second));
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const NodeSecurity>> NodeSecurity::load(const configs::BrokerSettings& settings,
+                                                               const Logger& log) {
+  const auto protocols = configs::security_protocols({configs::Scope::broker, settings.text});
+  if (!protocols) return std::unexpected(protocols.error());
+  auto security = std::make_shared<NodeSecurity>();
+  security->inter_broker_.log = security->controller_.log =
+      std::make_shared<link::AuthenticationLog>(log.named("org.apache.kafka.clients.NetworkClient"));
+  for (const auto& [name, protocol] : *protocols)
+    if (auto loaded = security->load_listener(settings, name, protocol); !loaded)
+      return failure(printable(fmt::format("listener {}: {}", name, loaded.error().text)));
+  for (const std::string& name : settings.controller_listener_names)
+    if (!security->tls_listeners_.empty() && !protocols->contains(configs::upper_case(name)))
+      return failure(fmt::format("controller listener {} is missing from listener.security.protocol.map", name));
+  for (const configs::Endpoint& listener : settings.listeners)
+    if (auto warning = cleartext_warning(settings.text, listener)) security->warnings_.push_back(*warning);
+  for (const auto& [name, value] : settings.text)
+    if (security->is_unused_tls_key(name, value))
+      security->warnings_.push_back(
+          fmt::format("Configuration '{}' has no effect: it applies to no TLS listener of this node.", name));
+  return security;
+}
+
+link::Security* NodeSecurity::outgoing(const configs::BrokerSettings& settings, const std::string& name) {
+  const std::vector<std::string>& controllers = settings.controller_listener_names;
+  if (!controllers.empty() && name == configs::upper_case(controllers.front())) return &controller_;
+  return settings.is_broker && name == settings.inter_broker_listener_name ? &inter_broker_ : nullptr;
+}
+
+Result<void> NodeSecurity::load_listener(const configs::BrokerSettings& settings, const std::string& name,
+                                         SecurityProtocol protocol) {
+  const bool accepts =
+      std::ranges::find(settings.listeners, name, &configs::Endpoint::name) != settings.listeners.end();
+  link::Security* const connects = outgoing(settings, name);
+  if (protocol == SecurityProtocol::plaintext || (!accepts && connects == nullptr)) return {};
+  if (auto checked = check_principal_builder(settings.text, name); !checked) return checked;
+  const bool with_sasl = protocol != SecurityProtocol::ssl;
+  if (protocol != SecurityProtocol::sasl_plaintext) {
+    auto tls = std::make_shared<ListenerTls>(ListenerTls::Usage{name, with_sasl, accepts, connects != nullptr});
+    if (auto loaded = tls->load(settings.text, warnings_); !loaded) return loaded;
+    if (connects != nullptr) connects->tls = tls->client();
+    tls_listeners_.push_back(tls);
+  }
+  if (with_sasl) return failure("SASL is not supported yet: use SSL or PLAINTEXT");
+  return {};
+}
+
+bool NodeSecurity::is_unused_tls_key(const std::string& name, const std::string& value) const {
+  const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
+  if (key == nullptr || !key->name.starts_with("ssl.") || key->support != configs::Support::built ||
+      configs::is_default(*key, value))
+    return false;
+  return std::ranges::none_of(tls_listeners_, [&](const auto& listener) {
+    return name == key->name || name == listener_prefix(listener->name()).append(key->name);
+  });
+}
+
+void NodeSecurity::configure(server::ListenerSpec& listener) const {
+  for (const auto& tls : tls_listeners_) {
+    if (tls->name() != listener.info.name) continue;
+    listener.tls = tls->server();
+    listener.principal_mapper = tls->principal_mapper();
+  }
+}
+
+}  // namespace highwater::node

@@ -1,0 +1,47 @@
+// The credentials of one node: for its listeners, and for its connections to brokers and controllers. Shared by all
+// cores; the contents change only through CertificateReloader.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "foundation/base/log.h"
+#include "link/security.h"
+#include "machines/configs/broker_settings.h"
+
+namespace highwater::server {
+struct ListenerSpec;
+}
+
+namespace highwater::node {
+
+class ListenerTls;
+
+class NodeSecurity {
+ public:
+  // Reads files and blocks. A failure names the listener, the key and the cause.
+  static Result<std::shared_ptr<const NodeSecurity>> load(const configs::BrokerSettings& settings, const Logger& log);
+
+  void configure(server::ListenerSpec& listener) const;
+  const link::Security& inter_broker() const { return inter_broker_; }
+  const link::Security& controller() const { return controller_; }
+
+  const std::vector<std::shared_ptr<ListenerTls>>& tls_listeners() const { return tls_listeners_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
+  // True for an ssl.* setting that applies to no TLS listener of this node.
+  bool is_unused_tls_key(const std::string& name, const std::string& value) const;
+
+ private:
+  Result<void> load_listener(const configs::BrokerSettings& settings, const std::string& name,
+                             configs::SecurityProtocol protocol);
+  // Null unless this node connects to other nodes' listeners of that name.
+  link::Security* outgoing(const configs::BrokerSettings& settings, const std::string& name);
+
+  link::Security inter_broker_;
+  link::Security controller_;
+  std::vector<std::shared_ptr<ListenerTls>> tls_listeners_;
+  std::vector<std::string> warnings_;
+};
+
+}  // namespace highwater::node

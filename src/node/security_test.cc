@@ -1,0 +1,31 @@
+#include "node/security.h"
+
+#include <doctest/doctest.h>
+
+#include "node/config/load.h"
+
+namespace highwater::node {
+namespace {
+
+std::string security_warnings(const std::string& host, configs::ConfigMap config = {}) {
+  config.merge(dev_preset("data", 9092, host));
+  const auto security = NodeSecurity::load(configs::resolve_broker_settings(config).value(), {silent_log_sink(), ""});
+  if (!security) return security.error().text;
+  std::string text;
+  for (const std::string& warning : (*security)->warnings()) text += warning;
+  return text;
+}
+
+}  // namespace
+
+TEST_CASE("a PLAINTEXT listener gets a warning unless it is on loopback") {
+  for (const char* host : {"localhost", "127.0.0.2", "::1"}) CHECK(security_warnings(host) == "");
+  for (const char* host : {"0.0.0.0", "::", "192.0.2.1"}) CHECK(security_warnings(host).contains("without encryption"));
+}
+
+TEST_CASE("a TLS key that no listener uses gets a warning without its value") {
+  CHECK(security_warnings("localhost", {{"ssl.key.password", "secret"}}) ==
+        "Configuration 'ssl.key.password' has no effect: it applies to no TLS listener of this node.");
+}
+
+}  // namespace highwater::node
