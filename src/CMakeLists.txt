@@ -37,7 +37,7 @@ highwater_room(io/sim DEPS foundation/base io LIBRARIES PkgConfig::XXHASH)
 highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/messages io io/tls TEST_DEPS io/sim)
 highwater_room(io/linux DEPS foundation/base io LIBRARIES PkgConfig::URING Threads::Threads)
 highwater_room(io/linux/identity DEPS foundation/base io LIBRARIES Threads::Threads ${CMAKE_DL_LIBS} TEST_DEPS io/linux)
-highwater_room(auth/settings DEPS foundation/base machines/sasl io/linux/identity)
+highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/identity)
 highwater_room(auth/client DEPS foundation/crypto machines/sasl io io/linux/identity auth/settings)
 highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity auth/settings)
 highwater_room(engine/routing DEPS foundation/base io)
@@ -74,7 +74,7 @@ highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/message
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
   machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
   TEST_DEPS io/sim engine/test_node)
-highwater_room(server/network DEPS foundation/base foundation/wire protocol/api protocol/messages machines/metadata
+highwater_room(server/network DEPS auth/server foundation/base foundation/wire protocol/api protocol/messages machines/metadata
   machines/quota machines/access machines/controller io engine/routing engine/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
@@ -82,7 +82,7 @@ highwater_room(server/handlers DEPS foundation/base foundation/compress foundati
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
-highwater_room(client/cluster DEPS foundation/base foundation/wire protocol/api protocol/messages io link TEST_DEPS io/sim)
+highwater_room(client/cluster DEPS auth/client foundation/base foundation/wire protocol/api protocol/messages io link TEST_DEPS io/sim)
 
 highwater_room(client/producer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
 
@@ -95,12 +95,12 @@ highwater_room(client/library DEPS foundation/base foundation/compress foundatio
   link client)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
-highwater_room(node DEPS foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
+highwater_room(node DEPS auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
   engine/fetcher engine/in_sync engine/coordination server/network server/handlers node/config)
 
 # The tools of Apache Kafka: a room each, on one frame.
 set(tools acls broker_api_versions client_metrics cluster configs console_consumer console_producer consumer_groups
-  consumer_perf_test delete_records dump_log e2e_latency features get_offsets groups leader_election log_dirs
+  consumer_perf_test delegation_tokens delete_records dump_log e2e_latency features get_offsets groups leader_election log_dirs
   metadata_quorum metadata_shell producer_perf_test reassign_partitions topics transactions verifiable_consumer
   verifiable_producer)
 highwater_room(tools/frame DEPS foundation/base foundation/wire protocol/api protocol/messages io io/linux link client)

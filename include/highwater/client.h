@@ -49,7 +49,7 @@ using Milliseconds = std::chrono::milliseconds;
 //   bootstrap.servers       host:port of some brokers, separated by commas; the others are found through them
 //   client.id               what brokers call this client in their logs and quotas
 //   request.timeout.ms      how long an answer may take (30000)
-//   security.protocol       PLAINTEXT; nothing else is built yet
+//   security.protocol       PLAINTEXT (default), SSL, SASL_PLAINTEXT or SASL_SSL, with Java's ssl.* and sasl.* keys
 using Config = std::map<std::string, std::string>;
 
 struct Error {

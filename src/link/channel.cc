@@ -48,7 +48,8 @@ io::Task<LinkResult<void>> Channel::open() {
   }
   tasks_.spawn(read_loop());
   if (!failure_text_.empty()) co_return std::unexpected(LinkError::authentication);  // the alert was already there
-  const LinkResult<void> asked = co_await ask_versions();
+  LinkResult<void> asked = co_await ask_versions();
+  if (asked && options_.security.sasl != nullptr) asked = co_await log_in();
   if (!asked.has_value()) {
     fail(asked.error());
     co_return asked;
@@ -71,22 +72,29 @@ Channel::Outgoing Channel::begin(api::ApiKey key, std::int16_t version) {
   return request;
 }
 
+void Channel::append_frame(Outgoing& request, std::deque<Slice>& bytes) {
+  request.writer.patch_i32(0, static_cast<std::int32_t>(request.writer.size() - 4));
+  for (Slice& piece : request.writer.take()) bytes.push_back(std::move(piece));
+}
+
 void Channel::queue(Outgoing& request) {
   last_used_ = reactor_->now();
-  request.writer.patch_i32(0, static_cast<std::int32_t>(request.writer.size() - 4));
-  for (Slice& piece : request.writer.take()) outgoing_.push_back(std::move(piece));
-  if (!writing_) {
-    writing_ = true;
-    tasks_.spawn(write_loop());
-  }
+  append_frame(request, renewal_ ? renewal_->held_bytes : outgoing_);
+  start_writing();
+}
+
+void Channel::start_writing() {
+  if (!std::exchange(writing_, true)) tasks_.spawn(write_loop());
 }
 
 io::Future<LinkResult<Answer>> Channel::exchange(Outgoing request) {
   using Answered = io::Future<LinkResult<Answer>>;
+  renew_session_if_due();
   if (state_ != State::open && state_ != State::opening) {
     return Answered::ready(std::unexpected(LinkError::disconnected));
   }
   if (full()) return Answered::ready(std::unexpected(LinkError::busy));
+  if (renewal_) ++renewal_->held_requests;
   auto [promise, future] = reactor_->make_future<LinkResult<Answer>>();
   pending_.push_back(
       {request.key, request.version, request.correlation_id, reactor_->now(), request.timeout, std::move(promise)});
@@ -104,7 +112,7 @@ void Channel::start_watching() {
 io::Future<LinkResult<void>> Channel::flushed() {
   using Flushed = io::Future<LinkResult<void>>;
   if (state_ == State::closed) return Flushed::ready(std::unexpected(LinkError::disconnected));
-  if (outgoing_.empty()) return Flushed::ready({});
+  if (outgoing_.empty() && !renewal_) return Flushed::ready({});
   auto [promise, future] = reactor_->make_future<LinkResult<void>>();
   if (flush_waiters_.empty()) flush_started_ = reactor_->now();
   flush_waiters_.push_back(std::move(promise));
@@ -117,6 +125,7 @@ void Channel::throttle(Duration time) {
 }
 
 LinkResult<void> Channel::send_only(Outgoing request) {
+  renew_session_if_due();
   if (state_ != State::open) return std::unexpected(LinkError::disconnected);
   queue(request);
   if (state_ != State::open) return std::unexpected(LinkError::disconnected);
@@ -154,7 +163,7 @@ io::Task<void> Channel::read_loop() {
 }
 
 bool Channel::deliver(Slice frame) {
-  if (pending_.empty()) return false;
+  if (pending_.size() == (renewal_ ? renewal_->held_requests : 0)) return false;
   Pending& first = pending_.front();
   wire::Reader reader(frame.view());
   messages::ResponseHeader header;
@@ -162,6 +171,7 @@ bool Channel::deliver(Slice frame) {
   if (header.correlation_id != first.correlation_id) return false;
   auto promise = std::move(first.promise);
   pending_.pop_front();
+  if (login_correlation_ == header.correlation_id) login_correlation_.reset();
   last_used_ = reactor_->now();
   const ByteView body = reader.rest();
   promise.complete(Answer{std::move(frame), body});
@@ -193,6 +203,7 @@ io::Task<void> Channel::write_loop() {
     if (!status.has_value()) fail(LinkError::disconnected);
   }
   writing_ = false;
+  if (renewal_) co_return;
   for (auto& waiter : std::exchange(flush_waiters_, {})) waiter.complete({});
 }
 
@@ -218,7 +229,7 @@ io::Task<void> Channel::close_when_idle() {
   const Duration idle_max = std::max(*options_.idle_max, Duration::from_ms(1));
   while (state_ != State::closed) {
     co_await reactor_->sleep_until(last_used_ + idle_max);
-    if (!pending_.empty() || writing_ || throttled_until_ > reactor_->now()) last_used_ = reactor_->now();
+    if (!pending_.empty() || renewal_ || writing_ || throttled_until_ > reactor_->now()) last_used_ = reactor_->now();
     if (last_used_ + idle_max <= reactor_->now()) close();
   }
 }
@@ -234,6 +245,8 @@ void Channel::shut_down(LinkError error) {
   if (error == LinkError::authentication && options_.security.log != nullptr)
     options_.security.log->report(address_, failure_text_, reactor_->now());
   outgoing_.clear();
+  renewal_.reset();
+  login_correlation_.reset();
   if (socket_ != nullptr) socket_->close();
   auto pending = std::move(pending_);
   pending_.clear();

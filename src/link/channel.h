@@ -66,8 +66,8 @@ class Channel {
   void close() { shut_down(LinkError::disconnected); }
   // The cause of LinkError::authentication, for people.
   const std::string& failure_text() const { return failure_text_; }
-  std::size_t in_flight() const { return pending_.size(); }
-  bool full() const { return pending_.size() >= options_.in_flight_max; }
+  std::size_t in_flight() const { return pending_.size() - (login_correlation_ ? 1 : 0); }
+  bool full() const { return in_flight() >= options_.in_flight_max; }
   const io::Address& address() const { return address_; }
   const ChannelOptions& options() const { return options_; }
 
@@ -106,6 +106,11 @@ class Channel {
     Duration timeout;
     io::Promise<LinkResult<Answer>> promise;
   };
+  // While a SASL session is renewed, the server accepts nothing else.
+  struct Renewal {
+    std::deque<Slice> held_bytes;
+    std::size_t held_requests;  // the last ones of pending_
+  };
   struct SpokenVersions {
     std::int16_t key;
     std::int16_t lowest;
@@ -121,10 +126,20 @@ class Channel {
   io::Task<void> watch_deadlines();
   io::Task<void> close_when_idle();
   void start_watching();
+  void start_writing();
+  static void append_frame(Outgoing& request, std::deque<Slice>& bytes);
   void queue(Outgoing& request);
   bool deliver(Slice frame);
   void fail(LinkError error);
   void shut_down(LinkError error);
+
+  // In channel_login.cc.
+  io::Task<LinkResult<void>> log_in();
+  template <class Response, class Request>
+  io::Task<LinkResult<Response>> login_call(Request request, std::int16_t lowest, Slice& frame);
+  std::unexpected<LinkError> login_failed(std::string_view why);
+  void renew_session_if_due();
+  io::Task<void> renew_session();
 
   io::Reactor* reactor_;
   io::Address address_;
@@ -141,6 +156,9 @@ class Channel {
   Instant throttled_until_;
   Instant last_used_;
   std::string failure_text_;
+  Instant renew_at_ = Instant::never();
+  std::optional<Renewal> renewal_;
+  std::optional<std::int32_t> login_correlation_;  // of the login request in pending_
   bool writing_ = false;
   bool watching_ = false;
   io::TaskGroup tasks_;  // last: its frames use all of the above

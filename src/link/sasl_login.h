@@ -27,6 +27,8 @@ class SaslLogin {
  public:
   virtual ~SaslLogin() = default;
   virtual std::string_view mechanism() const = 0;
+  // True if a renewal gains nothing until the credential has been replaced, late in its life.
+  virtual bool replaces_credential() const { return false; }
   virtual std::unique_ptr<SaslExchange> begin(io::Reactor& reactor, const std::string& host) = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "auth/server/sasl_listener.h"
 #include "foundation/base/utf8.h"
 #include "link/authentication_log.h"
 #include "machines/configs/endpoints.h"
@@ -57,10 +58,11 @@ Result<std::shared_ptr<const NodeSecurity>> NodeSecurity::load(const configs::Br
   security->inter_broker_.log = security->controller_.log =
       std::make_shared<link::AuthenticationLog>(log.named("org.apache.kafka.clients.NetworkClient"));
   for (const auto& [name, protocol] : *protocols)
-    if (auto loaded = security->load_listener(settings, name, protocol); !loaded)
+    if (auto loaded = security->load_listener(settings, name, protocol, log); !loaded)
       return failure(printable(fmt::format("listener {}: {}", name, loaded.error().text)));
   for (const std::string& name : settings.controller_listener_names)
-    if (!security->tls_listeners_.empty() && !protocols->contains(configs::upper_case(name)))
+    if (!(security->tls_listeners_.empty() && security->sasl_listeners_.empty()) &&
+        !protocols->contains(configs::upper_case(name)))
       return failure(fmt::format("controller listener {} is missing from listener.security.protocol.map", name));
   for (const configs::Endpoint& listener : settings.listeners)
     if (auto warning = cleartext_warning(settings.text, listener)) security->warnings_.push_back(*warning);
@@ -68,6 +70,7 @@ Result<std::shared_ptr<const NodeSecurity>> NodeSecurity::load(const configs::Br
     if (security->is_unused_tls_key(name, value))
       security->warnings_.push_back(
           fmt::format("Configuration '{}' has no effect: it applies to no TLS listener of this node.", name));
+  warn_about_unused_sasl_keys(settings.text, security->sasl_listeners_, security->warnings_);
   return security;
 }
 
@@ -78,7 +81,7 @@ link::Security* NodeSecurity::outgoing(const configs::BrokerSettings& settings, 
 }
 
 Result<void> NodeSecurity::load_listener(const configs::BrokerSettings& settings, const std::string& name,
-                                         SecurityProtocol protocol) {
+                                         SecurityProtocol protocol, const Logger& log) {
   const bool accepts =
       std::ranges::find(settings.listeners, name, &configs::Endpoint::name) != settings.listeners.end();
   link::Security* const connects = outgoing(settings, name);
@@ -91,7 +94,14 @@ Result<void> NodeSecurity::load_listener(const configs::BrokerSettings& settings
     if (connects != nullptr) connects->tls = tls->client();
     tls_listeners_.push_back(tls);
   }
-  if (with_sasl) return failure("SASL is not supported yet: use SSL or PLAINTEXT");
+  if (!with_sasl) return {};
+  const auto own = accepts ? auth::SaslListener::create(settings.text, name, log) : nullptr;
+  if (!own) return std::unexpected(own.error());
+  sasl_listeners_[name] = *own;
+  if (connects == nullptr) return {};
+  const auto login = load_node_login(settings, name, own->get(), warnings_);
+  if (!login) return std::unexpected(login.error());
+  connects->sasl = *login;
   return {};
 }
 
@@ -106,6 +116,8 @@ bool NodeSecurity::is_unused_tls_key(const std::string& name, const std::string&
 }
 
 void NodeSecurity::configure(server::ListenerSpec& listener) const {
+  if (const auto found = sasl_listeners_.find(listener.info.name); found != sasl_listeners_.end())
+    listener.info.sasl = found->second;
   for (const auto& tls : tls_listeners_) {
     if (tls->name() != listener.info.name) continue;
     listener.tls = tls->server();

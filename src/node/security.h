@@ -9,6 +9,7 @@
 #include "foundation/base/log.h"
 #include "link/security.h"
 #include "machines/configs/broker_settings.h"
+#include "node/listener_sasl.h"
 
 namespace highwater::server {
 struct ListenerSpec;
@@ -34,13 +35,14 @@ class NodeSecurity {
 
  private:
   Result<void> load_listener(const configs::BrokerSettings& settings, const std::string& name,
-                             configs::SecurityProtocol protocol);
+                             configs::SecurityProtocol protocol, const Logger& log);
   // Null unless this node connects to other nodes' listeners of that name.
   link::Security* outgoing(const configs::BrokerSettings& settings, const std::string& name);
 
   link::Security inter_broker_;
   link::Security controller_;
   std::vector<std::shared_ptr<ListenerTls>> tls_listeners_;
+  SaslListeners sasl_listeners_;
   std::vector<std::string> warnings_;
 };
 

@@ -14,6 +14,7 @@
 #include "tools/console_producer/console_producer.h"
 #include "tools/consumer_groups/consumer_groups.h"
 #include "tools/consumer_perf_test/consumer_perf.h"
+#include "tools/delegation_tokens/delegation_tokens.h"
 #include "tools/delete_records/delete_records.h"
 #include "tools/dump_log/dump_log.h"
 #include "tools/e2e_latency/e2e_latency.h"
@@ -48,6 +49,7 @@ constexpr std::array of_kafka = {
     Tool{"consumer-groups", "Show groups of consumers, their offsets and lags; move their offsets",
          run_consumer_groups},
     Tool{"consumer-perf-test", "Measure how fast records are read", run_consumer_perf_test},
+    Tool{"delegation-tokens", "Create, renew, expire and describe delegation tokens", run_delegation_tokens},
     Tool{"delete-records", "Delete records below an offset", run_delete_records},
     Tool{"dump-log", "Print segments, indexes and producer snapshots", run_dump_log},
     Tool{"e2e-latency", "Measure how long a record takes from a producer to a consumer", run_e2e_latency},

@@ -29,6 +29,7 @@ import connect  # noqa: E402
 import corpus as corpora  # noqa: E402
 import foreign_brokers  # noqa: E402
 import leftovers  # noqa: E402
+import logins  # noqa: E402
 import mixed_assignors  # noqa: E402
 import mixed_authorization  # noqa: E402
 import mixed_brokers  # noqa: E402
@@ -282,6 +283,7 @@ def start_beside(arguments, apache, folder):
         started.append(Beside(folder, "leftovers", left_over))
         started.append(Beside(folder, "compacted tables", tables))
         started.append(Beside(folder, "shared group", lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None)))
+        started.append(Beside(folder, "SASL logins", lambda own, log: logins.run(arguments.binary, arguments.jars, arguments.classes, own)))
         started.append(Beside(folder, "raised quorums", raised))
         started.append(Beside(folder, "authorization", lambda own, log: mixed_authorization.run(arguments.binary, apache, own)))
         started.append(Beside(folder, "brokers of Apache", brokers))

@@ -4,12 +4,6 @@ import re
 
 # APIs that kafka-broker-api-versions calls UNSUPPORTED, and what they wait for.
 MISSING = {
-    "SaslHandshake": "security",
-    "SaslAuthenticate": "security",
-    "CreateDelegationToken": "security",
-    "RenewDelegationToken": "security",
-    "ExpireDelegationToken": "security",
-    "DescribeDelegationToken": "security",
     "ShareGroupHeartbeat": "share groups",
     "ShareGroupDescribe": "share groups",
     "ShareFetch": "share groups",

@@ -1,11 +1,38 @@
 #include "auth/client/logins.h"
 
+#include <algorithm>
+
 #include "auth/settings/sasl_settings.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
 
 LoginResult client_login(const Properties& values) { return node_login(values, "", "sasl.mechanism"); }
+
+bool is_client_sasl_key(std::string_view key) {
+  constexpr std::string_view keys[] = {"sasl.client.callback.handler.class",
+                                       "sasl.jaas.config",
+                                       "sasl.kerberos.service.name",
+                                       "sasl.login.callback.handler.class",
+                                       "sasl.login.class",
+                                       "sasl.login.connect.timeout.ms",
+                                       "sasl.login.read.timeout.ms",
+                                       "sasl.login.refresh.buffer.seconds",
+                                       "sasl.login.refresh.min.period.seconds",
+                                       "sasl.login.refresh.window.factor",
+                                       "sasl.login.refresh.window.jitter",
+                                       "sasl.login.retry.backoff.max.ms",
+                                       "sasl.login.retry.backoff.ms",
+                                       "sasl.mechanism",
+                                       "sasl.oauthbearer.client.credentials.client.id",
+                                       "sasl.oauthbearer.client.credentials.client.secret",
+                                       "sasl.oauthbearer.header.urlencode",
+                                       "sasl.oauthbearer.jwt.retriever.class",
+                                       "sasl.oauthbearer.jwt.validator.class",
+                                       "sasl.oauthbearer.scope",
+                                       "sasl.oauthbearer.token.endpoint.url"};
+  return std::ranges::count(keys, key) > 0;
+}
 
 LoginResult node_login(const Properties& values, std::string_view listener, std::string_view mechanism_key) {
   const std::string key(mechanism_key);

@@ -16,6 +16,8 @@ using LoginResult = Result<std::shared_ptr<link::SaslLogin>>;
 
 // From sasl.mechanism, and sasl.jaas.config or the section KafkaClient.
 LoginResult client_login(const Properties& values);
+// Whether a client reads that sasl.* key.
+bool is_client_sasl_key(std::string_view key);
 // For connections to `listener` of other nodes, from that listener's JAAS entry.
 LoginResult node_login(const Properties& values, std::string_view listener, std::string_view mechanism_key);
 

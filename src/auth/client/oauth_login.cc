@@ -14,6 +14,7 @@ class OAuthLogin final : public link::SaslLogin {
       : source_(std::move(source)), entry_(std::move(entry)), extensions_(std::move(extensions)) {}
 
   std::string_view mechanism() const override { return sasl::mechanism_name(sasl::Mechanism::oauthbearer); }
+  bool replaces_credential() const override { return true; }
   std::unique_ptr<link::SaslExchange> begin(io::Reactor& reactor, const std::string& host) override;
 
   io::Task<link::SaslExchange::Step> first_message(io::Reactor& reactor) {

@@ -1,8 +1,11 @@
 #include "auth/settings/provider_endpoint.h"
 
+#include <openssl/pem.h>
+
 #include <algorithm>
 
 #include "io/linux/identity/local_sources.h"
+#include "io/tls/stores.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
@@ -10,8 +13,15 @@ namespace {
 
 Result<std::string> trusted_authorities(const sasl::LoginModule& entry) {
   for (const auto& [name, value] : entry.options)
-    if (name.starts_with("ssl.")) return failure("the option " + name + " is not supported");
-  return "";
+    if (name.starts_with("ssl.") && !name.starts_with("ssl.truststore.") && name != "ssl.protocol")
+      return failure("the option " + name + " is not supported; only ssl.truststore.* applies to the OAuth provider");
+  const auto store = io::tls::load_stores(io::tls::Settings(entry.options));
+  if (!store) return std::unexpected(store.error());
+  if (store->trusted.empty()) return "";
+  const io::tls::Bio pem = io::tls::memory_writer();
+  for (const io::tls::Certificate& certificate : store->trusted)
+    if (PEM_write_bio_X509(pem.get(), certificate.get()) != 1) return failure(io::tls::take_error());
+  return io::tls::written_text(pem);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "client/cluster/security_settings.h"
 
+#include "auth/client/logins.h"
 #include "foundation/base/nearest_word.h"
 #include "foundation/base/utf8.h"
 #include "io/tls/context.h"
@@ -53,6 +54,13 @@ Result<void> read_tls(const Properties& settings, link::Security& security) {
   return {};
 }
 
+Result<void> read_sasl(const Properties& settings, link::Security& security) {
+  auto login = auth::client_login(settings);
+  if (!login) return std::unexpected(login.error());
+  security.sasl = std::move(*login);
+  return {};
+}
+
 }  // namespace
 
 void read_security(SettingReader& reader, link::Security& security) {
@@ -65,7 +73,7 @@ void read_security(SettingReader& reader, link::Security& security) {
     return reader.refuse({.key = key, .value = value, .choices = "PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"});
   Result<void> done;
   if (with_tls) done = read_tls(reader.all(), security);
-  if (done && with_sasl) done = failure("SASL is not supported yet");
+  if (done && with_sasl) done = read_sasl(reader.all(), security);
   if (!done)
     reader.refuse(
         {.key = key, .value = value, .why = WrongSetting::Why::security, .reason = printable(done.error().text)});

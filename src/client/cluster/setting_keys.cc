@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "auth/client/logins.h"
 #include "client/cluster/settings.h"
 #include "foundation/base/nearest_word.h"
 
@@ -117,7 +118,8 @@ std::string_view why_no_effect(const SettingReader& reader, std::string_view key
   if (value.empty()) return {};
   if (is_security_key(key)) {
     const std::string protocol = lower_case(reader.word("security.protocol", "plaintext"));
-    return protocol.contains(key.substr(0, key.find('.'))) ? "" : "security.protocol does not use it";
+    if (!protocol.contains(key.substr(0, key.find('.')))) return "security.protocol does not use it";
+    return key.starts_with("ssl.") || auth::is_client_sasl_key(key) ? "" : "no SASL mechanism of this client reads it";
   }
   if (key == "retries" && value == "0" &&
       (lower_case(reader.word("enable.idempotence", "")) == "true" || !reader.text("transactional.id", "").empty()))

@@ -30,7 +30,9 @@ class TickEvent final : public ControllerEvent {
       if (known != nullptr) controller.on_connection_lost(broker, known->epoch, now);
     }
     for (const NodeId broker : changes_.reconnected) controller.on_contact(broker);
-    return {controller.tick(now), controller::Atomicity::divisible};
+    metadata::Records records = controller.tick(now);
+    if (records.empty()) records = controller.tokens().sweep(controller.image(), now, context.expiry_now);
+    return {std::move(records), controller::Atomicity::divisible};
   }
   void reject(const controller::Refusal&) override { outcome_ = Outcome::rejected; }
   void respond() override { done_.complete(outcome_); }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "engine/controller/proposal.h"
 #include "engine/raft/describe_quorum.h"
@@ -18,6 +19,9 @@ struct EventContext {
   Random random;
   QuorumLeader leader;  // long events must not use it, since they run on another thread
   bool can_raise_kraft_version = true;
+  WallTime wall_now = {};
+  WallTime expiry_now = {};         // decides what is removed; ignores a recent jump of the clock
+  std::string_view principal = {};  // of a client's request; set by its event
 };
 
 // decide() and reject() set the response, and reject() may replace that of decide(). respond() is called last, exactly

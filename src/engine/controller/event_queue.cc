@@ -95,7 +95,9 @@ EventContext ControllerEventQueue::make_context() {
   return {{leader.now, leader.log_end},
           Random(reactor_.random().next()),
           leader,
-          leader.raft.can_raise_kraft_version(raft::kraft_version_highest)};
+          leader.raft.can_raise_kraft_version(raft::kraft_version_highest),
+          reactor_.wall_now(),
+          reactor_.expiry_now()};
 }
 
 const controller::Refusal* ControllerEventQueue::check_runnable(const ControllerEvent& event) const {

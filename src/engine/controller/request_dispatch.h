@@ -28,6 +28,8 @@
 #include "protocol/messages/broker_registration_response.h"
 #include "protocol/messages/controller_registration_request.h"
 #include "protocol/messages/controller_registration_response.h"
+#include "protocol/messages/create_delegation_token_request.h"
+#include "protocol/messages/create_delegation_token_response.h"
 #include "protocol/messages/create_partitions_request.h"
 #include "protocol/messages/create_partitions_response.h"
 #include "protocol/messages/create_topics_request.h"
@@ -38,10 +40,14 @@
 #include "protocol/messages/describe_quorum_response.h"
 #include "protocol/messages/elect_leaders_request.h"
 #include "protocol/messages/elect_leaders_response.h"
+#include "protocol/messages/expire_delegation_token_request.h"
+#include "protocol/messages/expire_delegation_token_response.h"
 #include "protocol/messages/incremental_alter_configs_request.h"
 #include "protocol/messages/incremental_alter_configs_response.h"
 #include "protocol/messages/list_partition_reassignments_request.h"
 #include "protocol/messages/list_partition_reassignments_response.h"
+#include "protocol/messages/renew_delegation_token_request.h"
+#include "protocol/messages/renew_delegation_token_response.h"
 #include "protocol/messages/unregister_broker_request.h"
 #include "protocol/messages/unregister_broker_response.h"
 #include "protocol/messages/update_features_request.h"
@@ -125,6 +131,18 @@ inline auto decide(controller::Controller& controller, const messages::UpdateFea
           request, {api::ErrorCode::invalid_update_version,
                     "kraft.version cannot rise before every voter has asked the active controller: start them all"})};
 }
+inline auto decide(controller::Controller& controller, const messages::CreateDelegationTokenRequest& request,
+                   EventContext& context) {
+  return controller.tokens().create(request, {controller.image(), context.principal, context.wall_now}, context.random);
+}
+inline auto decide(controller::Controller& controller, const messages::RenewDelegationTokenRequest& request,
+                   EventContext& context) {
+  return controller.tokens().renew(request, {controller.image(), context.principal, context.wall_now});
+}
+inline auto decide(controller::Controller& controller, const messages::ExpireDelegationTokenRequest& request,
+                   EventContext& context) {
+  return controller.tokens().expire(request, {controller.image(), context.principal, context.wall_now});
+}
 inline auto decide(controller::Controller& controller, const messages::AlterConfigsRequest& request, EventContext&) {
   return controller.alter_configs(request);
 }
@@ -158,6 +176,12 @@ inline bool is_expensive(const messages::CreatePartitionsRequest& request, const
   std::int64_t partitions = 0;
   for (const auto& topic : request.topics) partitions += std::max(topic.count, 0);
   return partitions > few_partitions;
+}
+inline bool is_expensive(const messages::RenewDelegationTokenRequest&, const controller::Controller& controller) {
+  return controller.tokens().lookup_is_long(controller.image());
+}
+inline bool is_expensive(const messages::ExpireDelegationTokenRequest&, const controller::Controller& controller) {
+  return controller.tokens().lookup_is_long(controller.image());
 }
 inline bool is_expensive(const messages::ElectLeadersRequest& request, const controller::Controller&) {
   return !request.topic_partitions.has_value();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "engine/controller/controller_event.h"
@@ -14,9 +15,10 @@ template <class Request, class Response>
 class RequestEvent final : public ControllerEvent {
  public:
   // `was_inactive`, unless null, is set if the request fails because this node is not the active controller.
-  RequestEvent(std::shared_ptr<const Request> request, Instant deadline, std::size_t request_bytes,
-               Reply<Response> reply, std::shared_ptr<bool> was_inactive)
+  RequestEvent(std::shared_ptr<const Request> request, std::string principal, Instant deadline,
+               std::size_t request_bytes, Reply<Response> reply, std::shared_ptr<bool> was_inactive)
       : request_(std::move(request)),
+        principal_(std::move(principal)),
         deadline_(deadline),
         size_(request_bytes),
         reply_(std::move(reply)),
@@ -29,6 +31,7 @@ class RequestEvent final : public ControllerEvent {
            (size_ > short_request_bytes || request_dispatch::is_expensive(*request_, controller));
   }
   Proposal decide(controller::Controller& controller, EventContext& context) override {
+    context.principal = principal_;
     auto decision = request_dispatch::decide(controller, *request_, context);
     response_ = std::move(decision.answer);
     return {std::move(decision.records), decision.atomicity, {decision.kraft_version}};
@@ -44,6 +47,7 @@ class RequestEvent final : public ControllerEvent {
   static constexpr std::size_t short_request_bytes = 4 << 10;
 
   std::shared_ptr<const Request> request_;
+  std::string principal_;
   Instant deadline_;
   std::size_t size_;
   Response response_;

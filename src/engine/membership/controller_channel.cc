@@ -30,8 +30,9 @@ void submit_local(const LocalController& local, std::shared_ptr<const Request> r
     if (was_inactive != nullptr) *was_inactive = !local.leader.is_active();
     local.voters.submit(std::move(request), std::move(reply));
   } else {
-    local.events.submit(std::make_unique<RequestEvent<Request, Response>>(
-        std::move(request), caller.deadline, caller.request_bytes, std::move(reply), std::move(was_inactive)));
+    local.events.submit(std::make_unique<RequestEvent<Request, Response>>(std::move(request), caller.principal,
+                                                                          caller.deadline, caller.request_bytes,
+                                                                          std::move(reply), std::move(was_inactive)));
   }
 }
 
@@ -116,6 +117,12 @@ template io::Future<DeleteTopicsResponse> ControllerChannel::ask(std::shared_ptr
                                                                  ControllerCaller);
 template io::Future<DescribeQuorumResponse> ControllerChannel::ask(std::shared_ptr<const DescribeQuorumRequest>,
                                                                    ControllerCaller);
+template io::Future<CreateDelegationTokenResponse> ControllerChannel::ask(
+    std::shared_ptr<const CreateDelegationTokenRequest>, ControllerCaller);
+template io::Future<RenewDelegationTokenResponse> ControllerChannel::ask(
+    std::shared_ptr<const RenewDelegationTokenRequest>, ControllerCaller);
+template io::Future<ExpireDelegationTokenResponse> ControllerChannel::ask(
+    std::shared_ptr<const ExpireDelegationTokenRequest>, ControllerCaller);
 template io::Future<ElectLeadersResponse> ControllerChannel::ask(std::shared_ptr<const ElectLeadersRequest>,
                                                                  ControllerCaller);
 template io::Future<ListPartitionReassignmentsResponse> ControllerChannel::ask(

@@ -124,8 +124,9 @@ const ConfigKey* find_config(Scope scope, std::string_view name) {
     if (const ConfigKey* key = find_in(keys, rest)) return key;
     const std::size_t dot = rest.find('.');
     // Only a SASL mechanism may stand between the listener and the key.
-    if (dot == std::string_view::npos || !rest.substr(dot + 1).starts_with("sasl.")) return nullptr;
+    if (dot == std::string_view::npos) return nullptr;
     rest.remove_prefix(dot + 1);
+    if (!rest.starts_with("sasl.") && rest != "connections.max.reauth.ms") return nullptr;
   }
   return nullptr;
 }

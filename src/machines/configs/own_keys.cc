@@ -19,6 +19,8 @@ constexpr ConfigKey own_rows[] = {
      "leaves it to replica.lag.time.max.ms."},
     {"highwater.index.bytes", int64, "33554432", "4096..", medium, read_only, built,
      "Memory per core for the indexes of inactive segments; others are read again when they are asked for."},
+    {"highwater.login.timeout.ms", int32, "10000", "1..", low, read_only, built,
+     "Time in which a new connection to a SASL listener must complete its login."},
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,
      "Time after which a broker is fenced whose connections to the controller have all closed, as those of a dead "
      "process do, unless it is heard of again. broker.session.timeout.ms holds for one that is only silent."},

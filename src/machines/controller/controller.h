@@ -14,6 +14,7 @@
 #include "foundation/base/random.h"
 #include "machines/configs/topic_settings.h"
 #include "machines/controller/cluster_index.h"
+#include "machines/controller/delegation_tokens.h"
 #include "machines/controller/heartbeats.h"
 #include "machines/controller/partition_change.h"
 #include "machines/controller/refusals.h"
@@ -110,6 +111,8 @@ class Controller {
 
   const metadata::MetadataImage& image() const { return *image_; }
   const ControllerSettings& settings() const { return settings_; }
+  DelegationTokens& tokens() { return tokens_; }
+  const DelegationTokens& tokens() const { return tokens_; }
 
  private:
   struct ConfigChange;
@@ -192,6 +195,7 @@ class Controller {
   configs::TopicSettings topic_defaults_;  // and so for topics without a configuration of their own
   ClusterIndex index_;
   BrokerHeartbeats heartbeats_;
+  DelegationTokens tokens_;
   Instant next_balance_ = Instant::never();
   Instant next_rescue_ = Instant::never();
   std::map<NodeId, Offset> registration_offsets_;  // of the RegisterBrokerRecord, which may follow the broker epoch

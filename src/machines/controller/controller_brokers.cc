@@ -93,6 +93,7 @@ Controller::Controller(ControllerSettings settings)
 
 void Controller::activate(metadata::ImageHandle image, Instant now) {
   index_ = ClusterIndex(*image);
+  tokens_ = DelegationTokens(settings_.broker_configs, now);
   image_ = std::move(image);
   take_broker_configs();
   // What it knew may stand on records that were never written: without room for them it stands on an older image.

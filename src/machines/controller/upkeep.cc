@@ -27,7 +27,7 @@ void Controller::schedule_upkeep(Instant now) {
 }
 
 Instant Controller::next_deadline() const {
-  return std::min({heartbeats_.next_deadline(), next_balance_, next_rescue_});
+  return std::min({heartbeats_.next_deadline(), next_balance_, next_rescue_, tokens_.next_sweep()});
 }
 
 bool Controller::tick_is_long(Instant now) const {

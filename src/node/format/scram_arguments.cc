@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "foundation/crypto/base64.h"
 #include "foundation/crypto/scram.h"
 #include "foundation/crypto/secrets.h"
 #include "machines/configs/values.h"
@@ -23,26 +24,9 @@ constexpr std::int32_t iterations_min = 4096;
 constexpr std::int32_t iterations_max = 16384;
 constexpr std::size_t salt_bytes = 24;
 
-// Standard base64 (RFC 4648); Java's decoder takes missing padding too.
 std::optional<Bytes> decode_base64(std::string_view text) {
-  constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const std::size_t padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
-  if (padding != 0 && text.size() % 4 != 0) return std::nullopt;
-  text.remove_suffix(padding);
-  if (text.size() % 4 == 1) return std::nullopt;
-  Bytes out;
-  std::uint32_t bits = 0;
-  int count = 0;
-  for (const char digit : text) {
-    const std::size_t value = digits.find(digit);
-    if (value == std::string_view::npos) return std::nullopt;
-    bits = (bits << 6) | static_cast<std::uint32_t>(value);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    out.push_back(static_cast<std::uint8_t>(bits >> count));
-  }
-  return out;
+  const auto bytes = crypto::decode_base64(text);
+  return bytes ? std::optional(Bytes(bytes->begin(), bytes->end())) : std::nullopt;
 }
 
 struct PerMechanism {

@@ -7,6 +7,7 @@
 #include "engine/metadata_log/metadata_publisher.h"
 #include "server/network/foreign_beginning.h"
 #include "server/network/limits.h"
+#include "server/network/login.h"
 #include "server/network/peer_text.h"
 
 namespace highwater::server {
@@ -38,6 +39,7 @@ Connection::Connection(ConnectionRoom& room, ConnectionParts parts)
       socket_(std::move(parts.socket)),
       peer_(std::move(parts.peer)),
       frames_(std::move(parts.frames)),
+      login_(std::move(parts.login)),
       last_active_(parts.last_active),
       frame_begun_(parts.frame_begun),
       tasks_(room.reactor.ready()) {
@@ -52,7 +54,13 @@ ConnectionParts Connection::accepted(const ConnectionRoom& room, std::unique_ptr
   peer.port = address.port;
   peer.listener = &listener;
   peer.since = room.reactor.now();
-  return {std::move(socket), std::move(peer), FrameBuffer(room.limits.frame_bytes_max), room.reactor.now()};
+  ConnectionParts parts{std::move(socket), std::move(peer), FrameBuffer(room.limits.frame_bytes_max),
+                        room.reactor.now()};
+  if (listener.sasl != nullptr) {
+    parts.login = std::make_shared<Login>(listener.sasl);
+    parts.frames.set_frame_bytes_max(std::min(listener.sasl->frame_bytes_max, room.limits.frame_bytes_max));
+  }
+  return parts;
 }
 
 io::Task<void> Connection::run() {
@@ -87,7 +95,8 @@ std::optional<engine::CoreIndex> Connection::destination() const { return closed
 ConnectionParts Connection::release() {
   HW_CHECK(may_leave());
   socket_->detach();
-  ConnectionParts parts{std::move(socket_), std::move(peer_), std::move(frames_), last_active_, frame_begun_};
+  ConnectionParts parts{std::move(socket_), std::move(peer_), std::move(frames_),
+                        last_active_,       frame_begun_,     std::move(login_)};
   parts.peer.affinity.moved();
   closed_ = true;
   account();
@@ -127,10 +136,12 @@ void Connection::check_deadlines(Instant now) {
   const bool frame_late = may_read() && frame_begun_ != Instant::never() && now - frame_begun_ > limits.frame_time_max;
   const bool write_late = write_blocked_ != Instant::never() && now - write_blocked_ > limits.write_time_max;
   const bool idle = in_flight_ == 0 && now - last_active_ > limits.idle_time_max;
-  if (!frame_late && !write_late && !idle) return;
+  const bool login_late = awaits_login() && now - peer_.since > peer_.listener->sasl->login_timeout;
+  if (!frame_late && !write_late && !idle && !login_late) return;
   ++room_.counters.timed_out;
   if (frame_late) room_.refusals.note(peer_.address, "a request did not arrive in time, closed", now);
   if (write_late) room_.refusals.note(peer_.address, "answers are not taken, closed", now);
+  if (login_late) room_.refusals.note(peer_.address, "no SASL login within highwater.login.timeout.ms, closed", now);
   close();
 }
 
@@ -201,7 +212,10 @@ Connection::Left Connection::read_what_is_there() {
       completed = true;
     }
     frames_.settle();
-    if (frames_.broken()) refuse(size_refused(frames_.broken_size()));
+    if (frames_.broken()) {
+      refuse(size_refused(frames_.broken_size()) +
+             (awaits_login() ? " (the limit before a login is sasl.server.max.receive.size)" : ""));
+    }
     if (!frames_.frame_begun()) {
       frame_begun_ = Instant::never();
     } else if (completed || frame_begun_ == Instant::never()) {
@@ -214,6 +228,11 @@ Connection::Left Connection::read_what_is_there() {
 
 void Connection::take_frame(Slice frame) {
   if (input_ended_) return;
+  // Raw messages alternate with responses. What follows one directly is a request: GSSAPI's last has no response.
+  if (login_ != nullptr && login_->expects_raw_message() && in_flight_ == 0 && next_waiting_ == waiting_.size()) {
+    waiting_bytes_ += frame.size();
+    return waiting_.push_back({Slice::copy_of(frame.view())});
+  }
   std::optional<RequestHeader> header = read_request_header(frame.view());
   if (!header) return refuse("a request header cannot be read");
   Waiting request{std::move(frame), *header, room_.handlers.find(*header, peer_.listener->kind), frames_.in_scratch()};
@@ -293,6 +312,10 @@ void Connection::start(Waiting request) {
   only_produce_in_flight_ = request.handler != nullptr && is_produce(*request.handler);
   ++in_flight_;
   in_flight_bytes_ += place.request_bytes;
+  if (login_ != nullptr) {
+    const sasl::Verdict verdict = login_->admit(request.header, room_.reactor.now());
+    if (verdict != sasl::Verdict::serve) return tasks_.spawn(serve_login(verdict, std::move(request), slot));
+  }
   if (request.handler == nullptr || request.handler->direct == nullptr) {
     return tasks_.spawn(serve_one(std::move(request), slot));
   }
@@ -314,9 +337,20 @@ io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
     co_return;
   }
   RequestContext context = context_of(std::move(request));
+  if (awaits_login()) context.request_quota_applies = false;  // else all logins would share the quota of ANONYMOUS
   Answer answer = co_await handler->serve(context);
   answered(slot, std::move(answer));
 }
+
+io::Task<void> Connection::serve_login(sasl::Verdict verdict, Waiting request, std::size_t slot) {
+  RequestContext context = context_of(std::move(request));
+  Answer answer = co_await login_->serve(verdict, context, room_.refusals);
+  if (answer.kind == AnswerKind::hang_up) ++room_.counters.refused;
+  if (login_->has_succeeded()) frames_.set_frame_bytes_max(room_.limits.frame_bytes_max);
+  answered(slot, std::move(answer));
+}
+
+bool Connection::awaits_login() const { return login_ != nullptr && !login_->has_succeeded(); }
 
 Connection::Slot& Connection::fill(std::size_t slot) {
   Slot& place = slots_[slot - slot_base_];

@@ -16,6 +16,7 @@
 
 #include "foundation/wire/writer.h"
 #include "io/reactor.h"
+#include "machines/sasl/session.h"
 #include "server/network/answer.h"
 #include "server/network/connection_parts.h"
 #include "server/network/dispatch.h"
@@ -133,6 +134,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   io::Task<void> unmute_later();
   void start(Waiting request);
   io::Task<void> serve_one(Waiting request, std::size_t slot);
+  io::Task<void> serve_login(sasl::Verdict verdict, Waiting request, std::size_t slot);
+  bool awaits_login() const;
   RequestContext context_of(Waiting request);
   Slot& fill(std::size_t slot);
   void answered(std::size_t slot, Answer answer);
@@ -155,6 +158,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::unique_ptr<io::Socket> socket_;
   Peer peer_;
   FrameBuffer frames_;
+  std::shared_ptr<Login> login_;  // null unless the listener uses SASL
 
   std::vector<Waiting> waiting_;
   std::size_t next_waiting_ = 0;

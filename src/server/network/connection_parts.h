@@ -11,12 +11,15 @@
 
 namespace highwater::server {
 
+class Login;
+
 struct ConnectionParts {
   std::unique_ptr<io::Socket> socket;
   Peer peer;
   FrameBuffer frames;  // holds the begin of a request that has not arrived as a whole
   Instant last_active;
   Instant frame_begun = Instant::never();
+  std::shared_ptr<Login> login = nullptr;  // on a SASL listener
 };
 
 }  // namespace highwater::server

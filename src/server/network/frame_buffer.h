@@ -14,6 +14,7 @@ namespace highwater::server {
 class FrameBuffer {
  public:
   explicit FrameBuffer(std::size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
+  void set_frame_bytes_max(std::size_t bytes) { frame_bytes_max_ = bytes; }
 
   // Where the next bytes go: memory of its own while a frame is begun or frames are large, else `scratch`, which nobody
   // else may hold.

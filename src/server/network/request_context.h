@@ -18,6 +18,10 @@
 #include "server/network/request_header.h"
 #include "server/network/telemetry_clients.h"
 
+namespace highwater::auth {
+struct SaslListener;
+}
+
 namespace highwater::server {
 
 enum class ListenerKind : std::uint8_t { broker, controller };
@@ -25,6 +29,7 @@ enum class ListenerKind : std::uint8_t { broker, controller };
 struct ListenerInfo {
   std::string name;  // as configured, "PLAINTEXT"
   ListenerKind kind = ListenerKind::broker;
+  std::shared_ptr<const auth::SaslListener> sasl = nullptr;  // null: connections need no login
 };
 
 // Who is at the other end of a connection.

@@ -41,7 +41,7 @@ Outcome<std::vector<io::Address>> find_servers(std::string_view key, const Conne
           Weight::warning,
           fmt::format("Couldn't resolve server {} from {} as DNS resolution failed for {}", text, key, address->host),
           "org.apache.kafka.clients.ClientUtils");
-    for (const io::SocketAddress& each : found) addresses.push_back(io::to_address(each));
+    if (!found.empty()) addresses.push_back(*address);  // by name, which certificates and Kerberos refer to
   }
   if (addresses.empty()) return not_created(fmt::format("No resolvable bootstrap urls given in {}", key));
   return addresses;

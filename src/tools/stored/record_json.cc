@@ -6,6 +6,7 @@
 #include <array>
 #include <vector>
 
+#include "foundation/crypto/base64.h"
 #include "foundation/wire/reader.h"
 #include "machines/configs/values.h"
 
@@ -28,19 +29,6 @@ std::string json_text(std::string_view text) {
     }
   }
   return result + '"';
-}
-
-std::string base64(ByteView bytes) {
-  constexpr std::string_view letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string result;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::size_t left = std::min<std::size_t>(bytes.size() - at, 3);
-    std::uint32_t three = 0;
-    for (std::size_t index = 0; index < 3; ++index) three = three << 8 | (index < left ? bytes[at + index] : 0u);
-    for (std::size_t index = 0; index < 4; ++index)
-      result += index <= left ? letters[three >> (18 - 6 * index) & 63] : '=';
-  }
-  return result;
 }
 
 class Teller {
@@ -137,7 +125,7 @@ class Teller {
       const std::int16_t version = std::min(reader.i16(), inner->shape->versions.highest);
       if (const auto told = message_json(reader.rest(), version, *inner->shape)) return *told;
     }
-    return json_text(base64(bytes));
+    return json_text(crypto::encode_base64(as_text(bytes)));
   }
 
   std::int16_t version_;

@@ -1,0 +1,123 @@
+"""Delegation tokens, on the wire and through kafka-delegation-tokens."""
+
+import base64
+import hmac
+import unittest
+
+from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
+from sasl_client import SCRAM, client_settings, password_settings
+from waiting import PATIENCE, until
+
+DISABLED, NOT_FOUND, OWNER_MISMATCH, NOT_ALLOWED, AUTHORIZATION_FAILED, EXPIRED, INVALID_PRINCIPAL_TYPE = range(61, 68)
+DAY_MS = 86_400_000
+
+
+def principal(name, kind="User"):
+    return {"PrincipalType": kind, "PrincipalName": name}
+
+
+def create(client, **fields):
+    return client.request("CreateDelegationToken", 3, **fields)
+
+
+def renew(client, token, period=-1):
+    return client.request("RenewDelegationToken", 2, Hmac=token["Hmac"], RenewPeriodMs=period)
+
+
+def expire(client, token, period=-1):
+    return client.request("ExpireDelegationToken", 2, Hmac=token["Hmac"], ExpiryTimePeriodMs=period)
+
+
+def visible(client, owners=None):
+    return [token["TokenId"] for token in client.request("DescribeDelegationToken", 3, Owners=owners)["Tokens"]]
+
+
+def error_codes(client, token):
+    responses = (create(client), renew(client, token), expire(client, token), client.request("DescribeDelegationToken", 3, Owners=None))
+    return {response["ErrorCode"] for response in responses}
+
+
+def login(token, mechanism=SCRAM[0]):
+    return token["TokenId"], base64.b64encode(token["Hmac"]).decode(), mechanism, ",tokenauth=true"
+
+
+class DelegationTokens(SaslTest):
+    def test_the_life_of_a_token_through_a_forwarding_broker(self):
+        self.start_pair(PASSWORD_MECHANISMS, {"PLAIN": ACCOUNTS}, {"highwater.cores": 1})
+        ann, bob, eve = (self.connect().plain(user) for user in ("ann", "bob", "eve"))
+        token = create(ann, Renewers=[principal("bob")], MaxLifetimeMs=2**63 - 1)
+        self.assertEqual((token["ErrorCode"], token["PrincipalName"], token["TokenRequesterPrincipalName"]), (0, "ann", "ann"))
+        self.assertEqual([token[end] - token["IssueTimestampMs"] for end in ("ExpiryTimestampMs", "MaxTimestampMs")], [DAY_MS, 7 * DAY_MS])
+        self.assertEqual(token["Hmac"], hmac.digest(b"token-key-secret", token["TokenId"].encode(), "sha512"))
+        until(PATIENCE, "the token", lambda: visible(ann, [principal("bob")]) == [token["TokenId"]])
+        self.assertEqual(visible(ann, [principal("eve")]) + visible(ann, []), [])
+        for mechanism in SCRAM:
+            holder = self.connect().scram(*login(token, mechanism))
+            self.assertAlmostEqual(holder.lifetime_ms, DAY_MS, delta=PATIENCE * 1000)
+            self.assertEqual(error_codes(holder, token), {NOT_ALLOWED})
+        self.login_fails(self.connect().scram, *login(token)[:3])
+        self.login_fails(self.connect().scram, *login(token | {"Hmac": b"guess"}))
+        self.assertEqual({renew(eve, token)["ErrorCode"], expire(eve, token)["ErrorCode"]}, {OWNER_MISMATCH})
+        self.assertLess(renew(bob, token, 3_600_000)["ExpiryTimestampMs"], token["ExpiryTimestampMs"])
+        self.assertEqual(expire(bob, token, 2**63 - 1)["ExpiryTimestampMs"], token["MaxTimestampMs"])
+        self.assertEqual(expire(ann, token)["ErrorCode"], 0)
+        self.assertEqual(renew(ann, token)["ErrorCode"], NOT_FOUND)
+        until(PATIENCE, "the removal", lambda: not visible(ann))
+        self.login_fails(self.connect().scram, *login(token))
+        self.assertEqual(create(ann, Renewers=[principal("ops", "Group")])["ErrorCode"], INVALID_PRINCIPAL_TYPE)
+
+    def test_expired_tokens_are_refused_and_swept_and_others_survive_a_restart(self):
+        node = self.start()
+        ann = self.connect().plain("ann")
+        lasting, brief = create(ann), create(ann, MaxLifetimeMs=1)
+        until(PATIENCE, "the expiry", lambda: renew(ann, brief)["ErrorCode"] == EXPIRED)
+        self.login_fails(self.connect().scram, *login(brief))
+        node.stop()
+        self.start(changes={"delegation.token.expiry.check.interval.ms": 50})
+        ann = self.connect().plain("ann")
+        until(PATIENCE, "the sweep", lambda: visible(ann) == [lasting["TokenId"]])
+        self.assertEqual(renew(ann, lasting)["ErrorCode"], 0)
+        self.assertTrue(self.connect().scram(*login(lasting)).is_served())
+
+    def test_tokens_need_a_secret_key_and_an_authenticated_caller(self):
+        self.start(changes={"delegation.token.secret.key": None})
+        self.assertEqual(error_codes(self.connect().plain("ann"), {"Hmac": b"x"}), {DISABLED})
+        self.data += "-plaintext"
+        self.port = self.dev().port
+        self.assertEqual(error_codes(self.connect(), {"Hmac": b"x"}), {NOT_ALLOWED})
+
+    def test_acls_decide_about_the_tokens_of_others(self):
+        self.start(changes={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "highwater.cores": 1,
+                            "super.users": "User:node;User:ann;User:ANONYMOUS"})
+        bob, eve = self.connect().plain("bob"), self.connect().plain("eve")
+        for_ann = {"OwnerPrincipalType": "User", "OwnerPrincipalName": "ann"}
+        self.assertEqual(create(bob, **for_ann)["ErrorCode"], AUTHORIZATION_FAILED)
+        grant = ("acls", password_settings("PLAIN", "node"), "--add", "--user-principal", "User:ann", "--allow-principal")
+        self.tool(*grant, "User:bob", "--operation", "CreateTokens")
+        token = create(bob, **for_ann)
+        self.assertEqual((visible(bob), visible(eve)), ([token["TokenId"]], []))
+        self.assertNotEqual(bob.create_topic("mine", 1), 0)
+        self.assertEqual(self.connect().scram(*login(token)).create_topic("mine", 1), 0)
+        self.tool(*grant, "User:eve", "--operation", "DescribeTokens")
+        self.assertEqual(visible(eve), [token["TokenId"]])
+
+    def test_the_tool_creates_describes_renews_and_expires(self):
+        def tokens(*arguments, status=0):
+            return self.tool("delegation-tokens", password_settings("PLAIN", "ann"), *arguments, status=status)
+
+        self.start()
+        row = tokens("--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob").splitlines()[-1]
+        identifier, secret, *principals = row.split()[:5]
+        self.assertEqual(principals, ["User:ann", "User:ann", "[User:bob]"])
+        self.assertIn(row, tokens("--describe"))
+        self.assertIn("Total number of tokens : 0", tokens("--describe", "--owner-principal", "User:eve"))
+        self.tool("topics", client_settings(SCRAM[1], username=identifier, password=secret, tokenauth="true"), "--list")
+        self.assertIn("Completed renew", tokens("--renew", "--hmac", secret, "--renew-time-period", "-1"))
+        self.assertIn("Completed expire", tokens("--expire", "--hmac", secret, "--expiry-time-period", "-1"))
+        self.assertIn("DelegationTokenNotFoundException", tokens("--renew", "--hmac", secret, "--renew-time-period", "-1", status=1))
+        self.assertIn("base64", tokens("--renew", "--hmac", "!", "--renew-time-period", "-1", status=1))
+        self.assertIn("exactly one action", tokens(status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()

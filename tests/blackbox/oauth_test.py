@@ -1,0 +1,123 @@
+"""OAUTHBEARER against a provider that the test runs."""
+
+import hmac
+import json
+import time
+import unittest
+
+from sasl_harness import ACCOUNTS, SaslTest
+from certificates import Authority
+from identity_providers import OAuthProvider, SigningKey, base64url
+from sasl_client import SECURITY, Refused, SaslConnection, client_settings
+from waiting import PATIENCE, until
+
+MECHANISMS = {"PLAIN": ACCOUNTS, "OAUTHBEARER": {}}
+KEYS_URL, TOKEN_URL = "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.token.endpoint.url"
+
+
+class OAuth(SaslTest):
+    def setUp(self):
+        super().setUp()
+        self.key = SigningKey(self.folder, "first")
+        self.provider = OAuthProvider(self.key)
+        self.addCleanup(self.provider.close)
+        self.settings = self.provider.broker_settings()
+
+    def client(self, secret="ann-secret", **options):
+        return client_settings("OAUTHBEARER", clientId="ann", clientSecret=secret, **options) | {TOKEN_URL: f"{self.provider.url}/token"}
+
+    def accepts(self, token):
+        with SaslConnection(self.port) as client:
+            try:
+                return client.bearer(token).is_served()
+            except Refused:
+                return False
+
+    def test_only_valid_tokens_log_in(self):
+        node = self.start(MECHANISMS, self.settings)
+        token, claims, now = self.provider.token, self.provider.claims("ann"), int(time.time())
+        self.assertAlmostEqual(self.connect().bearer(token("ann", aud=["x", "kafka"])).lifetime_ms, 3_600_000, delta=PATIENCE * 1000)
+        self.assertTrue(self.accepts(token("ann", exp=now - 1, nbf=now + 20)), "within the clock skew")
+        stranger = SigningKey(self.folder, "stranger")
+        header, _, signature = token("ann").split(".")
+        symmetric = self.key.sign(claims, alg="HS256").rpartition(".")[0]
+        bad = {
+            "wrong audience": token("ann", aud="billing"), "no audience": token("ann", aud=None), "wrong issuer": token("ann", iss="x"),
+            "expired": token("ann", exp=now - 60), "no expiry": token("ann", exp=None), "early": token("ann", nbf=now + 1000),
+            "no subject": token(" "), "alg none": self.key.sign(claims, alg="none").rpartition(".")[0] + ".",
+            "alg none, signed": self.key.sign(claims, alg="none"), "no signature": token("ann").rpartition(".")[0] + ".",
+            "public key as secret": f"{symmetric}.{base64url(hmac.digest(json.dumps(self.key.jwk).encode(), symmetric.encode(), 'sha256'))}",
+            "changed claims": f"{header}.{token('node').split('.')[1]}.{signature}", "foreign key": stranger.sign(claims, kid="first"),
+            "own key": stranger.sign(claims, jwk=stranger.jwk, jku=f"{self.provider.url}/own"), "critical": self.key.sign(claims, crit=["x"]),
+            "no JWT": "abc", "deep JSON": base64url(b"[" * 40_000 + b"]" * 40_000) + ".e30.AAAA"}
+        for name, value in bad.items():
+            with self.subTest(name):
+                self.assertEqual(self.login_fails(self.connect().bearer, value), '{"status":"invalid_token"}')
+        node.wait_for("audience 'billing'")
+        self.assertEqual(set(self.provider.requests), {"/keys"})
+        self.assertEqual(node.stop(), 0)
+
+    def test_a_new_key_is_fetched_but_not_for_every_login(self):
+        node = self.start(MECHANISMS, self.settings)
+        second = SigningKey(self.folder, "second", "RS256")
+        token = second.sign(self.provider.claims("ann"))
+        self.assertFalse(any(self.accepts(token) for _ in range(30)))
+        self.provider.keys.append(second)
+        until(PATIENCE, "the new key", lambda: self.accepts(token))
+        self.assertLessEqual(len(self.provider.requests), 2 + time.monotonic() - node.begun)
+
+    def test_keys_outlast_an_outage_and_end_when_withdrawn(self):
+        node = self.start(MECHANISMS, self.settings | {"sasl.oauthbearer.jwks.endpoint.refresh.ms": 1})
+        token = self.provider.token("ann")
+        self.provider.failures = 1000
+        self.assertTrue(self.accepts(token))
+        node.wait_for("HTTP status 503; the previous keys stay in use")
+        self.provider.keys, self.provider.failures = [SigningKey(self.folder, "second")], 0
+        until(PATIENCE, "the end of the old key", lambda: not self.accepts(token))
+
+    def test_tools_get_tokens_from_the_provider_or_a_file(self):
+        self.start(MECHANISMS, self.settings)
+        self.provider.failures = 2
+        self.assertEqual(self.user_of(self.client(extension_cluster="one")), "User:ann")
+        self.assertEqual(self.provider.requests.count("/token"), 3)
+        self.assertIn("401, 'invalid_client'", self.tool("topics", self.client("wrong-secret"), "--list", status=1))
+        from_file = client_settings("OAUTHBEARER") | {TOKEN_URL: "file://" + self.write("token", self.provider.token("bob") + "\n")}
+        self.assertEqual(self.user_of(from_file), "User:bob")
+        self.write("token", self.provider.token("bob", aud="billing"))
+        self.assertIn("invalid_token", self.tool("topics", from_file, "--list", status=1))
+
+    def test_https_trusts_the_store_of_the_jaas_options(self):
+        authority = Authority(f"{self.folder}/ca")
+        self.provider = OAuthProvider(self.key, authority.issue("/CN=provider"))
+        self.addCleanup(self.provider.close)
+        self.start_fails(MECHANISMS, self.provider.broker_settings(), KEYS_URL, "certificate")
+        self.start(MECHANISMS | {"OAUTHBEARER": authority.pem_settings()}, self.provider.broker_settings())
+        self.assertEqual(self.user_of(self.client(**authority.pem_settings())), "User:ann")
+
+    def test_nodes_and_clients_replace_expiring_tokens(self):
+        self.provider.lifetime = 5
+        own = {"OAUTHBEARER": {"clientId": "node", "clientSecret": "node-secret"}}
+        self.start_pair(own, own, self.settings | {TOKEN_URL: f"{self.provider.url}/token", "sasl.oauthbearer.clock.skew.seconds": 1})
+        self.produce_steadily(self.client(), 7, retries=100)
+
+    def test_unsigned_tokens_need_their_handler_by_name(self):
+        self.start_fails(MECHANISMS, {}, KEYS_URL)
+        handler = f"{SECURITY}.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+        node = self.start(MECHANISMS | {"OAUTHBEARER": {"unsecuredValidatorRequiredScope": "b"}},
+                          {"listener.name.secure.oauthbearer.sasl.server.callback.handler.class": handler})
+        node.wait_for("anybody can log in")
+        subject = {"unsecuredLoginStringClaim_sub": "dev"}
+        self.assertEqual(self.user_of(client_settings("OAUTHBEARER", **subject, unsecuredLoginListClaim_scope="|a|b")), "User:dev")
+        self.tool("topics", client_settings("OAUTHBEARER", **subject), "--list", status=1)
+
+    def test_no_start_without_keys_issuer_and_audience(self):
+        for key in ("sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience"):
+            self.start_fails(MECHANISMS, self.settings | {key: None}, key)
+        weak = [{"kty": "oct", "k": "AAAA"}, {"kty": "RSA", "e": "AQAB", "n": base64url(b"\xc5" * 128)}, self.key.jwk | {"use": "enc"}]
+        self.start_fails(MECHANISMS, self.settings | {KEYS_URL: "file:" + self.write("keys", json.dumps({"keys": weak}))}, "no signature key")
+        self.provider.failures = 1000
+        self.start_fails(MECHANISMS, self.settings, KEYS_URL, "503")
+
+
+if __name__ == "__main__":
+    unittest.main()

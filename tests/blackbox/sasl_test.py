@@ -1,0 +1,187 @@
+"""PLAIN and SCRAM, the rules of a login, re-authentication and JAAS."""
+
+import struct
+import subprocess
+import time
+import unittest
+
+from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
+from certificates import Authority
+from sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
+from waiting import PATIENCE, until
+
+PLAIN_JAAS = "listener.name.secure.plain.sasl.jaas.config"
+UNSUPPORTED_MECHANISM, ILLEGAL_STATE = 33, 34
+
+
+class Passwords(SaslTest):
+    def test_our_tools_and_kcat_log_in_with_each_mechanism(self):
+        node = self.start()
+        for mechanism in PASSWORD_MECHANISMS:
+            self.assertEqual(self.user_of(password_settings(mechanism, "ann")), "User:ann")
+            kcat = ["kcat", "-b", f"127.0.0.1:{self.port}", "-t", mechanism, "-Xsecurity.protocol=SASL_PLAINTEXT",
+                    f"-Xsasl.mechanism={mechanism}", "-Xsasl.username=ann", "-Xsasl.password=ann-secret", "-Xbroker.address.family=v4"]
+            record = b"x" * 700_000 + b"\n"  # above the limit that holds before the login
+            subprocess.run([*kcat, "-P"], input=record, check=True, timeout=PATIENCE)
+            self.assertEqual(subprocess.check_output([*kcat, "-C", "-q", "-c1"], timeout=PATIENCE), record)
+            wrong = client_settings(mechanism, username="ann", password="wrong-secret")
+            self.assertIn("Authentication failed", self.tool("topics", wrong, "--list", status=1))
+        node.wait_for("PLAIN: wrong password for 'ann'")
+        self.assertEqual(node.stop(), 0)
+
+    def test_over_tls_the_login_names_the_user_and_not_the_certificate(self):
+        authority = Authority(f"{self.folder}/ca")
+        stores = authority.pem_settings(authority.issue("/CN=machine", "DNS:localhost"))
+        self.start_pair(PASSWORD_MECHANISMS, {SCRAM[0]: ACCOUNTS}, stores | {
+            "listener.security.protocol.map": "SECURE:SASL_SSL,CONTROLLER:SASL_SSL", "listener.name.secure.ssl.client.auth": "required"})
+        client = password_settings(SCRAM[1], "ann") | stores | {"security.protocol": "SASL_SSL"}
+        self.assertEqual(self.user_of(client), "User:ann")
+        self.produce_steadily(client, 1)
+
+    def test_old_clients_send_bare_frames(self):
+        self.start()
+        for login in ("plain", "scram"):
+            good, bad = self.connect(), self.connect()
+            good.handshake_version = bad.handshake_version = 0
+            self.assertTrue(getattr(good, login)("ann").is_served())
+            self.assertRaises(ConnectionError, getattr(bad, login), "ann", "wrong-secret")
+
+    def test_a_refusal_is_delayed_and_hides_whether_the_user_exists(self):
+        self.start(changes={"connection.failed.authentication.delay.ms": 100})
+        for login in ("plain", "scram"):
+            begun = time.monotonic()
+            texts = {self.login_fails(getattr(self.connect(), login), user, "wrong-secret") for user in ("ann", "nobody")}
+            self.assertEqual(len(texts), 1)
+            self.assertGreater(time.monotonic() - begun, 0.15)
+        self.assertIn("authorization id", self.login_fails(self.connect().plain, "ann", act_as="node"))
+        self.assertEqual(self.login_fails(self.connect().handshake, "GSSAPI", code=UNSUPPORTED_MECHANISM), ",".join(PASSWORD_MECHANISMS))
+
+    def test_a_recorded_scram_login_cannot_be_replayed(self):
+        node = self.start()
+        first, final = self.connect().scram("ann").transcript
+        client = self.connect()
+        client.handshake(SCRAM[0])
+        client.exchange(first)
+        self.login_fails(client.exchange, final)
+        node.wait_for("possibly a replay")
+
+    def test_scram_users_are_added_and_deleted_at_run_time(self):
+        def logs_in():
+            try:
+                return self.connect().scram("zoe", mechanism=SCRAM[1]).is_served()
+            except Refused:
+                return False
+
+        self.start()
+        alter = ("configs", password_settings("PLAIN", "ann"), "--alter", "--user", "zoe")
+        self.tool(*alter, "--add-config", f"{SCRAM[1]}=[iterations=8192,password=zoe-secret]")
+        until(PATIENCE, "the new user", logs_in)
+        self.tool(*alter, "--delete-config", SCRAM[1])
+        until(PATIENCE, "the deletion", lambda: not logs_in())
+
+
+class BeforeLogin(SaslTest):
+    def test_no_other_request_is_served(self):
+        self.start()
+        for name in sorted(APIS.keys() - {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}):
+            for begun in (False, True):
+                client = self.connect()
+                if begun:
+                    client.handshake("PLAIN")
+                client.socket.sendall(APIS[name].frame(APIS[name].request.versions.highest, {}))
+                self.assertTrue(client.closes_silently(), name)
+
+    def test_a_request_pipelined_behind_a_login_shares_its_fate(self):
+        self.start()
+        for topic in ("wrong", "ann"):
+            client = self.connect()
+            create = {"Topics": [{"Name": topic, "NumPartitions": 1, "ReplicationFactor": 1}], "timeoutMs": 60_000}
+            client.socket.sendall(APIS["SaslHandshake"].frame(1, {"Mechanism": "PLAIN"})
+                                  + APIS["SaslAuthenticate"].frame(1, {"AuthBytes": f"\0ann\0{topic}-secret".encode()})
+                                  + APIS["CreateTopics"].frame(4, create))
+            client.receive(1), client.receive(1)
+            self.assertEqual(client.closes_silently(), topic == "wrong")
+        self.assertEqual(self.tool("topics", password_settings("PLAIN", "ann"), "--list").split(), ["ann"])
+
+    def test_a_large_frame_is_refused_at_once(self):
+        node = self.start()
+        client = self.connect()
+        client.socket.sendall(struct.pack(">i", 524_289))
+        self.assertTrue(client.closes_silently())
+        node.wait_for("sasl.server.max.receive.size")
+
+    def test_stalled_logins_are_closed_and_others_stay(self):
+        node = self.start(changes={"highwater.login.timeout.ms": 3000})
+        good = self.connect().plain("ann")
+        silent, partial, halfway = self.connect(), self.connect(), self.connect()
+        partial.socket.sendall(b"\0\0\1\0a")
+        halfway.handshake(SCRAM[0])
+        halfway.exchange("n,,n=ann,r=x")
+        self.assertTrue(all(client.closes_silently() for client in (silent, partial, halfway)))
+        self.assertTrue(good.is_served())
+        node.wait_for("highwater.login.timeout.ms")
+
+
+class Reauthentication(SaslTest):
+    def test_a_session_ends_unless_the_same_user_renews_it(self):
+        self.start(changes={"listener.name.secure.plain.connections.max.reauth.ms": 2000})
+        unlimited, renewed, expiring = self.connect().scram("ann"), self.connect().plain("ann"), self.connect().plain("ann")
+        self.assertEqual((unlimited.lifetime_ms, expiring.lifetime_ms), (0, 2000))
+        self.assertIn("Cannot change principals", self.login_fails(self.connect().plain("ann").plain, "bob"))
+        self.assertIn("not supported for re-authentication", self.login_fails(self.connect().plain("ann").scram, "ann"))
+        until(PATIENCE, "the end of the session", lambda: not expiring.is_served())
+        self.assertTrue(renewed.plain("ann").is_served())
+        self.assertEqual(unlimited.request("SaslHandshake", 1, Mechanism="PLAIN")["ErrorCode"], ILLEGAL_STATE)
+        self.assertEqual(unlimited.request("SaslAuthenticate", 1)["ErrorCode"], ILLEGAL_STATE)
+        self.assertTrue(unlimited.is_served())
+
+    def test_clients_followers_and_controller_links_renew_their_sessions(self):
+        nodes = self.start_pair({SCRAM[1]: ACCOUNTS}, {"PLAIN": ACCOUNTS}, {"connections.max.reauth.ms": 3000})
+        self.produce_steadily(password_settings(SCRAM[1], "ann"), 7)
+        for node in reversed(nodes):
+            self.assertNotIn("Failed authentication", node.output)
+            self.assertEqual(node.stop(), 0)
+
+
+class Configuration(SaslTest):
+    def test_a_jaas_file_serves_nodes_and_tools_in_kafkas_order(self):
+        path = self.write("jaas.conf", f"""KafkaServer {{ {jaas("PLAIN", user_general="general-secret")} }};
+            secure.KafkaServer {{ {jaas("SCRAM")} {jaas("PLAIN", **ACCOUNTS, user_filed="filed-secret")} }};
+            KafkaClient {{ {jaas("PLAIN", username="filed", password="filed-secret")} }};""")
+        self.set_environment({"KAFKA_OPTS": f"-Xmx1G -Djava.security.auth.login.config={path}"})
+        node = self.start(changes={PLAIN_JAAS: None})
+        self.assertEqual(self.user_of({"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN"}), "User:filed")
+        self.login_fails(self.connect().plain, "general")
+        node.stop()
+        self.start()
+        self.login_fails(self.connect().plain, "filed")
+
+    def test_a_bad_setting_stops_the_start_with_key_and_cause(self):
+        for key, value, cause in (
+                (PLAIN_JAAS, jaas("PLAIN", **ACCOUNTS)[:-1], "';'"), (PLAIN_JAAS, None, "no JAAS entry"),
+                (PLAIN_JAAS, "com.example.Ldap required;", "PlainLoginModule"), (PLAIN_JAAS, jaas("PLAIN", user_a="a-secret"), "username"),
+                ("listener.name.secure.sasl.enabled.mechanisms", "PLAIN,CRAM-MD5", "CRAM-MD5"),
+                ("sasl.mechanism.inter.broker.protocol", "OAUTHBEARER", "sasl.enabled.mechanisms"),
+                ("sasl.server.callback.handler.class", "com.example.Ldap", "com.example.Ldap")):
+            self.start_fails(PASSWORD_MECHANISMS, {key: value}, key, cause)
+
+    def test_a_setting_that_reaches_no_listener_gets_a_warning(self):
+        unused = ("sasl.jaas.config", "listener.name.other.plain.sasl.jaas.config", "listener.name.secure.gssapi.sasl.jaas.config")
+        node = self.start(changes=dict.fromkeys(unused, jaas("PLAIN", **ACCOUNTS)))
+        for key in unused:
+            node.wait_for(f"'{key}' has no effect")
+        self.assertNotIn(f"'{PLAIN_JAAS}'", node.output)
+        self.assertIn("sasl.username has no effect", self.tool("topics", password_settings("PLAIN", "ann") | {"sasl.username": "x"}, "--list"))
+
+    def test_a_tool_explains_a_bad_setting(self):
+        self.start({"PLAIN": ACCOUNTS})
+        good = password_settings("PLAIN", "ann")
+        self.assertIn("sasl.jaas.config: line 1", self.tool("topics", good | {"sasl.jaas.config": good["sasl.jaas.config"][:-1]}, "--list", status=1))
+        self.assertIn("enabled mechanisms are [PLAIN]", self.tool("topics", password_settings(SCRAM[0], "ann"), "--list", status=1))
+        self.data += "-plaintext"
+        self.port = self.dev().port
+        self.assertIn("security.protocol", self.tool("topics", good, "--list", status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()
