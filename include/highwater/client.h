@@ -19,7 +19,7 @@
 // - Every object has one thread of its own, which talks to the brokers. Any thread may call any function; a function
 //   that asks a broker waits for the answer.
 // - Settings have the names, units and defaults of Kafka's Java clients. A name that no Kafka client knows is refused.
-//   Keys that only mean something to a JVM (serializers, metrics reporters, interceptors) are accepted and do nothing.
+//   A setting without effect here, such as interceptor.classes, is accepted with a warning on stderr.
 // - Times are milliseconds; timestamps count from 1970 in UTC.
 // - Keys and values are bytes. A key or value that is missing (null) differs from an empty one.
 //
@@ -138,7 +138,8 @@ using OnDelivery = std::function<void(const Result<Delivered>&)>;
 //   buffer.memory           bytes that may wait; then send() waits (33554432)
 //   max.block.ms            how long send() may wait for that, or for a topic that nobody knows yet (60000)
 //   delivery.timeout.ms     after this time a record is given up (120000)
-//   max.request.size        bytes of the largest record (1048576)
+//   retries                 how often a batch is resent within that time (no limit); 0 turns idempotence off
+//   max.request.size        bytes of the largest record (1048576) and, if set, of a request
 //   max.in.flight.requests.per.connection (5), retry.backoff.ms (100), retry.backoff.max.ms (1000)
 //   partitioner.class       empty, or ...RoundRobinPartitioner; partitioner.ignore.keys (false)
 //

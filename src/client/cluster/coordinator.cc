@@ -20,11 +20,6 @@ ClientResult<CoordinatorNode> coordinator_of(const Entry& entry) {
 
 }  // namespace
 
-bool is_passing(const ClientError& error) {
-  if (error.is(ErrorCode::unknown_topic_or_partition)) return false;
-  return error.is(ErrorCode::rebalance_in_progress) || is_retriable(classify(api::ApiKey::find_coordinator, error));
-}
-
 void Coordinator::heard(ErrorCode code) {
   if (classify(code) == ErrorAction::find_coordinator) forget();
 }

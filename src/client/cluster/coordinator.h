@@ -61,7 +61,4 @@ class Coordinator {
   std::shared_ptr<link::Channel> channel_;
 };
 
-// Errors that pass: the same question may be answered a little later, perhaps by another broker.
-bool is_passing(const ClientError& error);
-
 }  // namespace highwater::client

@@ -60,8 +60,4 @@ ErrorCode code_of(const ClientError& error) {
   return error.link == link::LinkError::timed_out ? ErrorCode::request_timed_out : ErrorCode::network_exception;
 }
 
-bool asks_for_metadata(ErrorCode code) {
-  return code == ErrorCode::unknown_leader_epoch || classify(code) == ErrorAction::refresh_metadata;
-}
-
 }  // namespace highwater::client

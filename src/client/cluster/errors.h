@@ -71,7 +71,5 @@ enum class Certainty : std::uint8_t {
 Certainty certainty_of_write(const ClientError& error);
 // The broker's code, or the nearest one for a connection error.
 api::ErrorCode code_of(const ClientError& error);
-// Errors after which the client asks for metadata anew.
-bool asks_for_metadata(api::ErrorCode code);
 
 }  // namespace highwater::client
