@@ -37,7 +37,7 @@ class Conversation:
     """A Java class that answers each line with a line: `ok ...`, or `FAIL why`, which is raised."""
 
     def __init__(self, apache, log_path, *command):
-        self.name = command[0]
+        self.name = next(word for word in command if not word.startswith("-"))
         self.log = open(log_path, "ab")
         self.process = subprocess.Popen(apache.java + [str(word) for word in command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=self.log, text=True)

@@ -326,6 +326,7 @@ def run_alone(arguments, apache, folder):
         ("controllers of both kinds", lead),
         ("voters that come and go", join),
         ("node by node", take_over),
+        ("node by node, secured", lambda own, log: rolling_takeover.run(arguments.binary, apache, own, 1, log, secure=True)),
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("words", count_words),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A cluster of three nodes of Apache Kafka is replaced node by node by ours, on the same directories and ports, and given back,
 while clients write with acks=all and groups read and commit: `rolling_takeover.py --binary PATH --jars DIR --classes DIR [--rounds N]
-[--dynamic]`.
+[--dynamic] [--secure]`.
 
 These are the steps of docs/takeover.md. Clients see errors only that may be tried again (java/Load.java, java/GroupReader.java),
 every acknowledged record is there, and topics, configurations, quotas, users and offsets of groups are what they were. The
@@ -20,6 +20,7 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 from cell import Conversation, run_alone  # noqa: E402
 from quorums import OTHER, Quorum  # noqa: E402
+from secured_cluster import GRANTS, SecuredCluster  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -62,12 +63,15 @@ PASSING = re.compile(r"Leader: \d+|Epoch: \d+|Isr: [\d,]+")
 class Operator:
     """The command line tools, through whichever node answers."""
 
-    def __init__(self, quorum: Quorum) -> None:
+    def __init__(self, quorum: Quorum, secured: SecuredCluster | None = None) -> None:
         self.quorum = quorum
+        self.login = ["--command-config", secured.admin_config] if secured else []
+        self.questions = (*QUESTIONS, ["acls", "--list"]) if secured else QUESTIONS
         self.bootstrap = ",".join(member.bootstrap for member in quorum.members.values())
 
     def ask(self, name: str, *arguments: str) -> str:
-        done = subprocess.run([self.quorum.binary, name, "--bootstrap-server", self.bootstrap, *arguments], capture_output=True, text=True, timeout=PATIENCE)
+        done = subprocess.run([self.quorum.binary, name, "--bootstrap-server", self.bootstrap, *self.login, *arguments],
+                              capture_output=True, text=True, timeout=PATIENCE)
         if done.returncode != 0:
             raise RuntimeError(f"{name} {' '.join(arguments)} ended with {done.returncode}: {done.stdout}{done.stderr}")
         return done.stdout
@@ -91,7 +95,7 @@ class Operator:
     def answers(self) -> dict[str, list[str]]:
         """Words in order: Apache Kafka lists configurations in the order of a hash map."""
         return {" ".join(question): sorted(" ".join(sorted(re.split(r"[,\s]+", PASSING.sub("", line)))) for line in self.insist(*question).splitlines())
-                for question in QUESTIONS}
+                for question in self.questions}
 
     def until_whole(self) -> None:
         """What the page tells to wait for between two nodes."""
@@ -106,12 +110,12 @@ class Operator:
         until(2 * PATIENCE, "all replicas being in sync", look)
 
 
-def settle_group(quorum: Quorum) -> None:
+def settle_group(quorum: Quorum, kcat: list[str]) -> None:
     """A group that has committed, and whose members are gone."""
     server = quorum.members[1].bootstrap
     lines = "".join(f"{number}\n" for number in range(100))
-    subprocess.run(["kcat", "-P", "-b", server, "-t", "configured", "-X", "acks=all"], input=lines, text=True, check=True, capture_output=True, timeout=PATIENCE)
-    command = ["kcat", "-b", server, "-G", "settled", "-X", "auto.offset.reset=earliest", "-c", "60", "configured"]
+    subprocess.run([*kcat, "-P", "-b", server, "-t", "configured", "-X", "acks=all"], input=lines, text=True, check=True, capture_output=True, timeout=PATIENCE)
+    command = [*kcat, "-b", server, "-G", "settled", "-X", "auto.offset.reset=earliest", "-c", "60", "configured"]
     subprocess.run(command, check=True, capture_output=True, timeout=PATIENCE)
 
 
@@ -132,11 +136,11 @@ def replace(quorum: Quorum, number: int) -> float:
     return time.monotonic() - begun
 
 
-def play(quorum: Quorum, load: Conversation, log: TextIO) -> str:
-    operator = Operator(quorum)
+def play(quorum: Quorum, load: Conversation, log: TextIO, secured: SecuredCluster | None) -> str:
+    operator = Operator(quorum, secured)
     for wish in WISHES:
         operator.ask(*wish)
-    settle_group(quorum)
+    settle_group(quorum, secured.kcat("admin") if secured else ["kcat"])
     load("begin", "few")
     load("follow")
     operator.until_whole()
@@ -147,25 +151,33 @@ def play(quorum: Quorum, load: Conversation, log: TextIO) -> str:
             operator.until_whole()
             kind = quorum.members[number].kind
             check_same(before, operator.answers(), f"once node {number} is {kind}'s")
+            if secured:
+                secured.check_guest(quorum.members[number].bootstrap)
             print(f"node {number} is {kind}'s after {seconds:.1f} s: {load('verify')}", file=log, flush=True)
     found = load("finish")
     return f"{found}, {load('followed')}"
 
 
-def run(binary: str, apache: Apache, folder: str, rounds: int, log: TextIO, dynamic_first: bool = False) -> str:
+def run(binary: str, apache: Apache, folder: str, rounds: int, log: TextIO, dynamic_first: bool = False, secure: bool = False) -> str:
     """Raises RuntimeError with what went wrong; a line for each node goes to `log`."""
     told = ""
+    secured = SecuredCluster(os.path.join(folder, "security")) if secure else None
+    settings = SETTINGS | secured.settings if secured else SETTINGS
+    login = [f"-Dclient.config={secured.load_config}"] if secured else []
     for number in range(rounds):
         own = os.path.join(folder, f"round-{number}")
         os.mkdir(own)
         is_dynamic = (number % 2 == 1) != dynamic_first
         print(f"round {number}, voters in the {'metadata log' if is_dynamic else 'configuration'}", file=log, flush=True)
-        with Quorum(own, binary, apache, dict.fromkeys(NODES, "apache"), dynamic=is_dynamic, settings=SETTINGS) as quorum:
+        with Quorum(own, binary, apache, dict.fromkeys(NODES, "apache"), dynamic=is_dynamic, settings=settings) as quorum:
+            quorum.environment = secured.environment if secured else None
             quorum.start()
+            for grant in GRANTS if secured else ():
+                Operator(quorum, secured).ask(*grant)
             bootstrap = ",".join(member.bootstrap for member in quorum.members.values())
-            load = Conversation(apache, os.path.join(own, "load.log"), "Load", bootstrap, number, len(NODES))
+            load = Conversation(apache, os.path.join(own, "load.log"), *login, "Load", bootstrap, number, len(NODES))
             try:
-                told = play(quorum, load, log)
+                told = play(quorum, load, log, secured)
             except AssertionError as problem:
                 raise RuntimeError(str(problem)) from None
             finally:
@@ -177,8 +189,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--dynamic", action="store_true", help="begin with a round whose voters are in the metadata log")
+    parser.add_argument("--secure", action="store_true", help="use SASL_SSL, JKS stores and ACLs")
     return int(run_alone("rolling-takeover", parser,
-                         lambda given, apache, folder: run(given.binary, apache, folder, given.rounds, sys.stdout, given.dynamic)))
+                         lambda given, apache, folder: run(given.binary, apache, folder, given.rounds, sys.stdout, given.dynamic, given.secure)))
 
 
 if __name__ == "__main__":

@@ -52,6 +52,8 @@ class Quorum:
     """`roles` and `kinds` by the number of the node. The voters are those of controller.quorum.voters, or, when `dynamic`, of
     the metadata log. `guests` are controllers that do not vote yet: whoever lets one in or out changes that set."""
 
+    environment: Mapping[str, str] | None = None  # of the servers
+
     def __init__(self, folder: str, binary: str, apache: Apache | None, kinds: Mapping[int, str], roles: Mapping[int, str] | None = None,
                  dynamic: bool = False, settings: Mapping[str, str] | None = None, guests: Iterable[int] = ()) -> None:
         self.binary, self.apache, self.dynamic, self.guests = os.path.abspath(binary), apache, dynamic, set(guests)
@@ -68,7 +70,8 @@ class Quorum:
         return [member for member in self.members.values() if member.is_broker]
 
     def configure(self, member: Member, settings: Mapping[str, str]) -> None:
-        listeners = ([f"PLAINTEXT://{member.bootstrap}"] if member.is_broker else []) + (
+        name = settings.get("inter.broker.listener.name", "PLAINTEXT")
+        listeners = ([f"{name}://{member.bootstrap}"] if member.is_broker else []) + (
             [f"CONTROLLER://{member.controller}"] if member.is_controller else [])
         values = {
             "process.roles": member.roles,
@@ -122,7 +125,7 @@ class Quorum:
         members = [self.members[number] for number in (self.members if numbers is None else numbers)]
         for member in members:
             command = [*commands_of(member.kind, self.binary, self.apache)[0], member.config]
-            member.process = Process(command, member.log)
+            member.process = Process(command, member.log, self.environment)
         for member in members:
             if member.process is not None:
                 wait_for_port(member.port if member.is_broker else member.controller_port, member.process.process, 2 * PATIENCE)

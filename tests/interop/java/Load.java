@@ -1,5 +1,8 @@
 import java.io.BufferedReader;
+import java.io.FileReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -108,6 +111,14 @@ public final class Load {
 
     private Properties properties(Object... pairs) {
         Properties properties = new Properties();
+        String config = System.getProperty("client.config");
+        if (config != null) {
+            try (FileReader file = new FileReader(config)) {
+                properties.load(file);
+            } catch (IOException problem) {
+                throw new UncheckedIOException(problem);
+            }
+        }
         properties.put("bootstrap.servers", bootstrap);
         properties.put("reconnect.backoff.ms", "20");
         properties.put("reconnect.backoff.max.ms", "100");

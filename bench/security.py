@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""The cost of security beside Apache Kafka: `security.py --binaries DIR [--jars DIR]`.
+
+Both brokers run on one CPU with a SASL_SSL listener, an RSA-2048 certificate, TLS 1.3 and the same cipher suite; clients run on
+another CPU. A login is a new connection, a full handshake and SASL PLAIN. The Python client may be slower than a broker, so logins are
+also given per second of broker CPU. ACLs are measured without TLS and with small requests, where they weigh most."""
+
+import argparse
+import contextlib
+import os
+import ssl
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from brokers import CLIENT_CPU, Apache, Broker, Highwater
+
+from certificates import RSA, Authority, connect_tls
+from kafka_wire import Connection, string
+from servers import free_port
+
+RECORD_BYTES = 10_000
+LOGIN_THREADS = 8
+ACLS, ACLS_PER_REQUEST = 100_000, 5_000
+SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE = 17, 30, 36
+TOPIC, LITERAL, PREFIXED, ALL, ALLOW = 2, 3, 4, 2, 3
+
+
+def reconfigure(broker: Broker, settings: dict[str, str]) -> None:
+    broker.stop()
+    with open(broker.config, "a", encoding="utf-8") as file:
+        file.writelines(f"{key}={value}\n" for key, value in settings.items())
+    broker.start()
+    with Connection(broker.port) as connection:
+        connection.api_versions()
+
+
+def add_secure_listener(broker: Broker, authority: Authority) -> int:
+    port = int(free_port())
+    listeners = f"PLAINTEXT://127.0.0.1:{broker.port},SASL_SSL://127.0.0.1:{port}"
+    reconfigure(broker, {
+        "listeners": f"{listeners},CONTROLLER://127.0.0.1:{broker.controller_port}",
+        "advertised.listeners": listeners,
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+        "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "listener.name.sasl_ssl.plain.sasl.jaas.config": 'org.apache.kafka.common.security.plain.PlainLoginModule required user_bench="bench";',
+        **authority.pem_settings(authority.issue("/CN=broker"))})
+    return port
+
+
+def log_in(port: int, context: ssl.SSLContext) -> Connection:
+    connection = connect_tls(port, context)
+    token = b"\0bench\0bench"
+    for key, body in ((SASL_HANDSHAKE, string("PLAIN")), (SASL_AUTHENTICATE, struct.pack(">i", len(token)) + token)):
+        if error := connection.call(key, 1, body).take("h"):
+            raise RuntimeError(f"the login failed with error {error}")
+    return connection
+
+
+def measure_logins(broker: Broker, port: int, context: ssl.SSLContext, count: int) -> dict[str, float]:
+    cpu, began = broker.cpu_ns(), time.monotonic()
+    with ThreadPoolExecutor(LOGIN_THREADS) as pool:
+        list(pool.map(lambda _: log_in(port, context).socket.close(), range(count)))
+    return {"logins per second": count / (time.monotonic() - began), "logins per CPU second": count * 1e9 / (broker.cpu_ns() - cpu)}
+
+
+def measure_transfer(broker: Broker, port: int, authority: Authority, records: Path) -> dict[str, float]:
+    broker.topics += 1
+    topic, size = f"tls-{broker.topics}", records.stat().st_size
+    with Connection(broker.port) as connection:
+        connection.create_topic(topic, 1)
+    kcat = ["kcat", "-b", f"127.0.0.1:{port}", "-t", topic, "-Xsecurity.protocol=SASL_SSL", f"-Xssl.ca.location={authority.certificate}",
+            "-Xsasl.mechanism=PLAIN", "-Xsasl.username=bench", "-Xsasl.password=bench"]
+    figures = {}
+    for name, arguments in (("produce", ["-P", "-l", str(records)]), ("fetch", ["-C", "-c", str(size // RECORD_BYTES), "-f", "."])):
+        cpu = broker.cpu_ns()
+        subprocess.run(kcat + arguments, check=True, stdout=subprocess.DEVNULL, timeout=300)
+        figures[f"{name}: CPU seconds per GB"] = (broker.cpu_ns() - cpu) / size
+    broker.delete(topic)
+    return figures
+
+
+def measure_tls(broker: Broker, authority: Authority, records: Path, rounds: int, logins: int) -> dict[str, float]:
+    port, context = add_secure_listener(broker, authority), authority.context()
+    log_in(port, context).socket.close()
+    before = broker.memory("RssAnon")
+    with contextlib.ExitStack() as idle:
+        for _ in range(500):
+            idle.enter_context(log_in(port, context))
+        memory = {"KiB per idle connection": (broker.memory("RssAnon") - before) * 1024 / 500}
+    # The first half warms up the JIT compiler and the page cache.
+    samples = [measure_transfer(broker, port, authority, records) | measure_logins(broker, port, context, logins) for _ in range(2 * rounds)][rounds:]
+    medians = {name: statistics.median(sample[name] for sample in samples) for name in samples[0]}
+    return medians | memory if isinstance(broker, Highwater) else medians  # a JVM's resident size shows its heap policy
+
+
+def create_acls(broker: Broker) -> None:
+    def acl(name: str, pattern: int, user: str) -> bytes:
+        return bytes([TOPIC, *string(name), pattern, *string(f"User:{user}"), *string("*"), ALL, ALLOW])
+
+    # One in a hundred covers the measured topics, for another user.
+    acls = [acl("bench-" if i % 100 == 0 else f"bench-x{i}", LITERAL if i % 2 else PREFIXED, f"user{i}") for i in range(ACLS - 1)]
+    acls.append(acl("bench-", PREFIXED, "ANONYMOUS"))
+    with Connection(broker.port) as connection:
+        for first in range(0, ACLS, ACLS_PER_REQUEST):
+            response = connection.call(CREATE_ACLS, 1, struct.pack(">i", ACLS_PER_REQUEST) + b"".join(acls[first:first + ACLS_PER_REQUEST]))
+            for _ in range(response.take("ii")[1]):
+                error, message = response.take("h"), response.string()
+                if error:
+                    raise RuntimeError(f"CreateAcls failed with error {error}: {message}")
+
+
+def measure_acls(plain: Broker, guarded: Broker, rounds: int) -> float:
+    """Returns the throughput with ACLs as a fraction of that without an authorizer."""
+    reconfigure(guarded, {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
+    create_acls(guarded)
+
+    def rate(broker: Broker) -> float:
+        result = broker.measure({"mode": "produce", "bytes": 1024, "window": 16}, 1)
+        return float(result["requests"] / result["seconds"])
+
+    return statistics.median(1 / rate(plain) * rate(guarded) for _ in range(2 * rounds))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--binaries", required=True, help="directory of highwater and rawgen")
+    parser.add_argument("--jars", help="Apache Kafka's jars; without them only Highwater is measured")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--megabytes", type=int, default=300, help="per round")
+    parser.add_argument("--logins", type=int, default=1000, help="per round")
+    given = parser.parse_args()
+    os.sched_setaffinity(0, {int(CLIENT_CPU)})
+    with tempfile.TemporaryDirectory(prefix="highwater-security-") as folder, contextlib.ExitStack() as running:
+
+        def start(name: str) -> Broker:
+            common = os.path.join(folder, name), "page-cache", os.path.join(given.binaries, "rawgen")
+            broker = Apache(given.jars, *common) if name == "apache" else Highwater(given.binaries, *common)
+            running.callback(broker.stop)
+            return broker
+
+        authority, records = Authority(os.path.join(folder, "ca"), RSA), Path(folder, "records")
+        records.write_bytes((b"x" * (RECORD_BYTES - 1) + b"\n") * (given.megabytes * 1_000_000 // RECORD_BYTES))
+        ours = measure_tls(start("highwater"), authority, records, given.rounds, given.logins)
+        running.close()
+        theirs = measure_tls(start("apache"), authority, records, given.rounds, given.logins) if given.jars else {}
+        running.close()
+        print("| | Highwater | Apache Kafka | ratio |\n|---|---|---|---|")
+        for name, value in ours.items():
+            print(f"| {name} | {value:.2f} | " + (f"{theirs[name]:.2f} | {value / theirs[name]:.2f} |" if name in theirs else "| |"))
+        print(f"| throughput with {ACLS:,} ACLs | {measure_acls(start('plain'), start('guarded'), given.rounds):.1%} | | |")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
