@@ -23,6 +23,17 @@ TEST_CASE("a PLAINTEXT listener gets a warning unless it is on loopback") {
   for (const char* host : {"0.0.0.0", "::", "192.0.2.1"}) CHECK(security_warnings(host).contains("without encryption"));
 }
 
+TEST_CASE("PLAIN without TLS gets a warning") {
+  const configs::ConfigMap config{
+      {"listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
+      {"inter.broker.listener.name", "PLAINTEXT"},
+      {"sasl.enabled.mechanisms", "PLAIN"},
+      {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
+      {"listener.name.plaintext.plain.sasl.jaas.config",
+       "org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=b user_a=b;"}};
+  CHECK(security_warnings("localhost", config).contains("offers PLAIN without TLS"));
+}
+
 TEST_CASE("a TLS key that no listener uses gets a warning without its value") {
   CHECK(security_warnings("localhost", {{"ssl.key.password", "secret"}}) ==
         "Configuration 'ssl.key.password' has no effect: it applies to no TLS listener of this node.");

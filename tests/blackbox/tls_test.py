@@ -80,6 +80,14 @@ class Traffic(TlsTest):
         done = self.tool(self.ca.pem_settings(), "console-consumer", "--topic", "t", "--from-beginning", "--max-messages", "300")
         self.assertTrue(done.stdout == lines, done.stderr)
 
+    def test_our_producer_sends_more_than_the_socket_buffers_hold(self):
+        self.start()
+        for acks in ("0", "all"):
+            done = self.tool({**self.ca.pem_settings(), "acks": acks}, "producer-perf-test", "--topic", acks,
+                             "--num-records", "20", "--record-size", "500000", "--throughput", "-1")
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            self.assertEqual(self.kcat("-C", "-t", acks, "-c", "20", "-f", "%S ").split(), ["500000"] * 20)
+
     def test_a_connection_moves_between_cores(self):
         config = self.tls_config(highwater_cores="2", num_partitions="2")
         self.format(config)
@@ -130,6 +138,7 @@ class BadInput(TlsTest):
             done = self.tool(settings, "topics", "--list")
             self.assertEqual(done.returncode, 1)
             self.assertIn(cause, done.stdout + done.stderr)
+            self.assertNotIn("Sasl", done.stderr)
         self.node.wait_for("SSL handshake failed on listener SSL: peer did not return a certificate")
 
     def test_a_subject_that_no_rule_maps_is_refused(self):

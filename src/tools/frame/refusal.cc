@@ -107,7 +107,9 @@ Refusal wrapped(std::string_view type, const Refusal& refusal) {
 }
 
 Refusal refused_by_broker(ErrorCode code, std::string_view words) {
-  const std::string_view irregular = find(irregular_names, code);
+  // A failed handshake has no error code of its own, but Java has a separate exception for it.
+  const bool is_tls = code == ErrorCode::sasl_authentication_failed && words.starts_with("SSL handshake failed");
+  const std::string_view irregular = is_tls ? "SslAuthenticationException" : find(irregular_names, code);
   return {.type = "org.apache.kafka.common.errors." +
                   (irregular.empty() ? regular_name(api::error_name(code)) : std::string(irregular)),
           .text = std::string(words),
