@@ -67,6 +67,8 @@ void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
                   "Address to listen on (localhost); 0.0.0.0 is every one of this machine, and clients are then told "
                   "localhost")
       ->option_text("ADDRESS");
+  dev->add_flag("--secure", options.secure,
+                "Require TLS and a login; creates a CA, an admin user and client files in DIR-security");
   dev->add_option("--override", options.overrides, "One configuration key, as often as needed")
       ->option_text("KEY=VALUE")
       ->allow_extra_args(false);

@@ -67,10 +67,12 @@ sigset_t signals_of_parent() {
 
 class DevCluster {
  public:
-  explicit DevCluster(const DevOptions& options) : options_(options) {
+  DevCluster(const DevOptions& options, const DevSecurity* security) : options_(options), security_(security) {
     for (int number = 1; number <= options.nodes; ++number)
       members_.push_back({number, dev_member(options.data, options.port, options.listen, {number, options.nodes}), 0,
                           -1, false, false, Clock::now()});
+    if (security != nullptr)
+      for (Member& member : members_) security->apply(member.preset);
     for (const Member& member : members_)
       if (cluster_id_.empty()) cluster_id_ = properties_of(member.directory()).cluster_id.value_or("");
     if (cluster_id_.empty()) cluster_id_ = random_uuid();
@@ -231,9 +233,11 @@ class DevCluster {
     for (const Member& member : members_)
       fmt::print("  node {}  process {:<8} data in {}\n", member.number, member.process, member.preset.at("log.dirs"));
     fmt::print("\nA node that you kill comes back after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
+    if (security_ != nullptr) fmt::print("{}", security_->instructions(servers));
   }
 
   const DevOptions& options_;
+  const DevSecurity* security_;
   std::string cluster_id_;
   std::vector<Member> members_;
   sigset_t former_signals_{};
@@ -258,14 +262,14 @@ int nodes_of_stored_quorum(const DevOptions& options) {
   return nodes;
 }
 
-ExitStatus run_dev_cluster(const DevOptions& options) {
+ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* security) {
   const int last = UINT16_MAX - DevMember{1, options.nodes}.ports() + 1;
   if (options.port == 0 || options.port > last) {
     fmt::print(stderr, "highwater: --nodes {} takes the ports from --port on: name one from 1 to {}\n", options.nodes,
                last);
     return ExitStatus::error;
   }
-  return DevCluster(options).run();
+  return DevCluster(options, security).run();
 }
 
 }  // namespace highwater::node

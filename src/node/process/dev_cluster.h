@@ -4,12 +4,14 @@
 #pragma once
 
 #include "node/exit_status.h"
+#include "node/process/dev_security.h"
 #include "node/process/run_node.h"
 
 namespace highwater::node {
 
 // To be called before this process has a thread.
-ExitStatus run_dev_cluster(const DevOptions& options);
+// `security` is null without --secure.
+ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* security);
 
 // The number of nodes whose data is at `options.data` and beside it; 0 unless they were created together.
 int nodes_of_stored_quorum(const DevOptions& options);

@@ -38,6 +38,7 @@ struct Manner {
   FormatsEmpty formats_empty = FormatsEmpty::none;
   FirstStart first;  // of those
   bool tells_first_steps = false;
+  const DevSecurity* dev_security = nullptr;
   int ready = -1;  // a descriptor that gets a byte when clients are served
 };
 
@@ -106,10 +107,14 @@ class NodeProcess final : public SignalListener {
   }
   void on_quit() override { log_.info("SIGQUIT: there are no threads of a JVM to tell; the node goes on"); }
 
-  void print_first_steps() {
+  void print_first_steps(const DevSecurity* security) {
     for (const BoundListener& listener : node_.listeners()) {
       if (config_.settings.is_controller_listener(listener.name)) continue;
       const std::string address = io::address_text(listener.advertised);
+      if (security != nullptr)
+        return writer_.write_plain(fmt::format("\nHighwater is ready at {}. Data is in {}. Stop the node with ^C.\n{}",
+                                               address, config_.settings.log_dirs.front(),
+                                               security->instructions(address)));
       writer_.write_plain(fmt::format(
           "\nHighwater is ready. Clients connect to {0}, with any Kafka client. Data is in {1}.\nThree commands to try "
           "in another terminal:\n\n  echo 'hello:water' | kcat -P -b {0} -t first -K :\n  kcat -C -b {0} -t first -o "
@@ -179,7 +184,7 @@ class NodeProcess final : public SignalListener {
   void announce(const Manner& manner) {
     log_.info("Kafka Server started");
     log_.info("Ready after {} ms. Clients connect to:\n{}", (reactor_.now() - begun_).ms(), clients_table(node_));
-    if (manner.tells_first_steps) print_first_steps();
+    if (manner.tells_first_steps) print_first_steps(manner.dev_security);
     supervisor_.tell_ready();
     // Whoever waits for it may be gone.
     if (manner.ready >= 0) static_cast<void>(write(manner.ready, "1", 1) + close(manner.ready));
@@ -260,10 +265,18 @@ ExitStatus run_dev(const DevOptions& options) {
         options.data, stored);
     return ExitStatus::error;
   }
-  if (options.nodes > 1) return run_dev_cluster(options);
-  const Manner manner{.formats_empty = FormatsEmpty::any, .first = {}, .tells_first_steps = true};
-  return load_and_run({dev_preset(options.data, options.port, options.listen), "", options.overrides}, options.log,
-                      manner, AfterSignal::status_clean);
+  const Result<DevSecurity> created = options.secure ? DevSecurity::create(options) : DevSecurity();
+  if (!created) {
+    fmt::print(stderr, "highwater: {}\n", created.error().text);
+    return ExitStatus::error;
+  }
+  const DevSecurity* const security = options.secure ? &*created : nullptr;
+  if (options.nodes > 1) return run_dev_cluster(options, security);
+  configs::ConfigMap preset = dev_preset(options.data, options.port, options.listen);
+  if (security != nullptr) security->apply(preset);
+  const Manner manner{
+      .formats_empty = FormatsEmpty::any, .first = {}, .tells_first_steps = true, .dev_security = security};
+  return load_and_run({std::move(preset), "", options.overrides}, options.log, manner, AfterSignal::status_clean);
 }
 
 ExitStatus run_dev_member(const DevNode& node, const LogOptions& log) {

@@ -17,6 +17,7 @@ struct DevOptions {
   std::uint16_t port = 9092;         // 0: the system chooses, and the real one is printed
   std::string listen = "localhost";  // who else may connect
   int nodes = 1;
+  bool secure = false;  // see dev_security.h
   std::vector<std::string> overrides;
   LogOptions log;
 };

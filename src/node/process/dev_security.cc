@@ -1,0 +1,142 @@
+#include "node/process/dev_security.h"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+#include <set>
+
+#include "foundation/base/properties.h"
+#include "foundation/crypto/secrets.h"
+#include "io/linux/paths.h"
+#include "io/tls/certificate_authority.h"
+#include "machines/configs/values.h"
+#include "node/config/absolute_path.h"
+#include "node/config/text_file.h"
+
+namespace highwater::node {
+namespace {
+
+constexpr std::int64_t day_ms = 86'400'000;
+constexpr std::size_t password_bytes = 16;
+
+std::string random_password() {
+  const std::string bytes = crypto::secure_random(password_bytes);
+  std::string password;
+  for (const std::uint8_t byte : as_bytes(bytes)) password += fmt::format("{:02x}", byte);
+  return password;
+}
+
+}  // namespace
+
+Result<DevSecurity> DevSecurity::create(const DevOptions& options) {
+  DevSecurity security;
+  security.directory_ = absolute_path(options.data, working_directory()) + "-security";
+  if (const auto created = io::paths::make_directories(security.directory_); !created)
+    return failure(fmt::format("cannot create {}: {}", security.directory_, io::io_error_text(created.error())));
+  Result<void> written = security.write_client_files();
+  if (written) written = security.write_certificates(options);
+  if (!written) return std::unexpected(written.error());
+  return security;
+}
+
+// Atomic, and readable only by the owner from the first byte.
+Result<void> DevSecurity::write(const std::string& name, const std::string& content) const {
+  std::string temporary = path(name) + ".tmpXXXXXX";
+  const io::Descriptor file(::mkostemp(temporary.data(), O_CLOEXEC));
+  if (file.valid() && ::write(file.get(), content.data(), content.size()) == std::ssize(content) &&
+      ::fsync(file.get()) == 0 && std::rename(temporary.c_str(), path(name).c_str()) == 0)
+    return {};
+  const std::string cause = std::strerror(errno);
+  if (file.valid()) ::unlink(temporary.c_str());
+  return failure(fmt::format("cannot write {}: {}", path(name), cause));
+}
+
+Result<void> DevSecurity::write_certificates(const DevOptions& options) const {
+  const WallTime from{std::time(nullptr) * 1000 - day_ms};
+  const WallTime until{from.ms + 3650 * day_ms};
+  if (::access(path("ca.pem").c_str(), F_OK) != 0) {
+    const auto authority = io::tls::create_authority({"Highwater development CA", {}, from, until});
+    if (!authority) return std::unexpected(authority.error());
+    if (auto written = write("ca.key", authority->key); !written) return written;
+    if (auto written = write("ca.pem", authority->certificate); !written) return written;
+  }
+  std::set<std::string> hosts{"localhost", "127.0.0.1", "::1"};
+  ConfigSources sources{dev_preset(options.data, options.port, options.listen), "", options.overrides};
+  apply(sources.preset);
+  if (const auto config = load_config(sources))  // the node reports a failure itself
+    for (const configs::Endpoint& endpoint : config->settings.advertised_listeners) hosts.insert(endpoint.host);
+  const auto key = read_text_file(path("ca.key"));
+  const auto certificate = read_text_file(path("ca.pem"));
+  const auto node =
+      key && certificate
+          ? io::tls::issue_certificate({*key, *certificate}, {"highwater", {hosts.begin(), hosts.end()}, from, until})
+          : std::unexpected(key ? certificate.error() : key.error());
+  if (!node) return failure(fmt::format("{}; remove {} to create a new CA", node.error().text, path("ca.pem")));
+  return write("node.pem", node->key + node->certificate);
+}
+
+Result<void> DevSecurity::write_client_files() {
+  const std::string name = "admin.password";
+  if (::access(path(name).c_str(), F_OK) != 0)
+    if (auto written = write(name, random_password() + '\n'); !written) return written;
+  const auto stored = read_text_file(path(name));
+  if (!stored) return std::unexpected(stored.error());
+  password_ = configs::trim(*stored);
+  if (password_.empty() || password_.find_first_of("\"\\\r\n") != std::string::npos)
+    return failure(fmt::format("{} must hold one line without quotes or backslashes; remove it to get a new password",
+                               path(name)));
+  const std::string common = "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n";
+  auto written = write("client.properties", common + property_line("sasl.jaas.config", login() + ';') +
+                                                "ssl.truststore.type=PEM\n" +
+                                                property_line("ssl.truststore.location", path("ca.pem")));
+  if (!written) return written;
+  return write("kcat.conf", fmt::format("{}sasl.username=admin\nsasl.password={}\nssl.ca.location={}\n", common,
+                                        password_, path("ca.pem")));
+}
+
+std::string DevSecurity::login() const {
+  return fmt::format(
+      R"(org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="{}")", password_);
+}
+
+// The admin uses PLAIN because that needs nothing in the metadata log, so existing data can be secured too.
+void DevSecurity::apply(configs::ConfigMap& preset) const {
+  for (const char* key : {"listeners", "advertised.listeners"}) {
+    std::string& listeners = preset.at(key);
+    listeners.replace(0, listeners.find(':'), "SASL_SSL");
+  }
+  const std::string scram = "org.apache.kafka.common.security.scram.ScramLoginModule required;";
+  preset.insert(
+      {{"listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SSL"},
+       {"inter.broker.listener.name", "SASL_SSL"},
+       {"ssl.keystore.type", "PEM"},
+       {"ssl.keystore.location", path("node.pem")},
+       {"ssl.truststore.type", "PEM"},
+       {"ssl.truststore.location", path("ca.pem")},
+       {"listener.name.controller.ssl.client.auth", "required"},
+       {"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"},
+       {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
+       {"listener.name.sasl_ssl.plain.sasl.jaas.config", fmt::format(R"({} user_admin="{}";)", login(), password_)},
+       {"listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config", scram},
+       {"listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config", scram},
+       {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+       {"super.users", "User:admin;User:CN=highwater"}});
+}
+
+std::string DevSecurity::instructions(const std::string& bootstrap) const {
+  return fmt::format(
+      "Clients need TLS and a login. The CA and the admin user's client files are in {1}.\n"
+      "Commands to try in another terminal:\n\n"
+      "  echo hello | kcat -F '{1}/kcat.conf' -b {0} -P -t first\n"
+      "  kcat -F '{1}/kcat.conf' -b {0} -C -t first -e\n"
+      "  highwater topics --bootstrap-server {0} --command-config '{1}/client.properties' --list\n\n",
+      bootstrap, directory_);
+}
+
+}  // namespace highwater::node

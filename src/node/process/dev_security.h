@@ -1,0 +1,31 @@
+// `highwater dev --secure`: a private CA, a node certificate, an admin user and client files, in a directory beside the
+// data. The CA and the password are kept between starts; everything else is written again.
+#pragma once
+
+#include <string>
+
+#include "node/process/run_node.h"
+
+namespace highwater::node {
+
+class DevSecurity {
+ public:
+  static Result<DevSecurity> create(const DevOptions& options);
+
+  // Turns a node's preset into one with SASL_SSL for clients, mutual TLS for controllers, and ACLs.
+  void apply(configs::ConfigMap& preset) const;
+  // Commands to try, for the terminal.
+  std::string instructions(const std::string& bootstrap) const;
+
+ private:
+  std::string path(const std::string& name) const { return directory_ + '/' + name; }
+  Result<void> write(const std::string& name, const std::string& content) const;
+  Result<void> write_certificates(const DevOptions& options) const;
+  Result<void> write_client_files();
+  std::string login() const;
+
+  std::string directory_;
+  std::string password_;
+};
+
+}  // namespace highwater::node

@@ -1,0 +1,77 @@
+"""`highwater dev --secure`, and the commands of docs/security.md."""
+
+import os
+import re
+import shlex
+import subprocess
+import unittest
+from pathlib import Path
+
+from harness import BINARY, NodeTest, run
+
+from servers import free_ports
+from waiting import PATIENCE
+
+PAGE = Path(__file__).parents[2] / "docs" / "security.md"
+
+
+class SecureSetup(NodeTest):
+    def shell(self, script, status=0):
+        environment = {**os.environ, "PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}"}
+        done = subprocess.run(["bash", "-ec", script], cwd=self.folder, env=environment, capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual(done.returncode, status, script + done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def serve(self, command):
+        return self.begin(*shlex.split(command)[1:], before=("env", "-C", self.folder))
+
+    def follow_instructions(self, node):
+        node.wait_for("--list")
+        return self.shell("\n".join(re.findall(r"(?m)^  ((?:echo|kcat|highwater) .*)$", node.output)))
+
+    def test_the_commands_of_the_page_work(self):
+        port = free_ports(2)
+        page = re.sub(r":(909[23])\b", lambda found: f":{port + int(found[1]) - 9092}", PAGE.read_text(encoding="utf-8"))
+        dev, add_user, set_up, server, create_topic, renew, reconfigure = re.findall(r"(?s)```sh\n(.*?)```", page)
+        node = self.serve(f"{dev} --port {port}")
+        node.port_of("SASL_SSL")
+        self.assertIn("\nhello\n", self.shell(add_user))
+        write_as_alice = "files=highwater-data-security; echo no |" + add_user[add_user.rindex("kcat -b"):].replace("-C -t first -e", "-P -t first")
+        self.assertIn("Topic authorization failed", self.shell(write_as_alice, 1))
+        self.assertEqual(node.stop(), 0)
+
+        self.shell(set_up)
+        node = self.serve(server)
+        node.port_of("SSL")
+        self.assertIn("Created topic orders", self.shell(create_topic))
+        self.shell(renew)
+        node.wait_for("Listener SSL reloaded")
+        self.assertIn("Completed updating", self.shell(reconfigure))
+        self.assertNotIn("WARN", node.output)
+        self.shell("openssl req -x509 -newkey ed25519 -noenc -CA ca.pem -CAkey ca.key -keyout - -subj /O=example/CN=bob > admin.pem")
+        self.assertIn("uthorization failed", self.shell(create_topic, 1))
+        node.wait_for("User:bob")
+
+    def test_existing_data_is_secured_and_credentials_survive_a_restart(self):
+        self.dev().stop()
+        files = Path(self.data + "-security")
+        kept = set()
+        for count in (1, 2):
+            node = self.begin("dev", "--secure", "--data", self.data + "/", "--port", "0")
+            self.assertIn("hello\n" * count + "first\n", self.follow_instructions(node))
+            self.assertEqual(node.stop(), 0)
+            self.assertNotIn((files / "admin.password").read_text().strip(), node.output)
+            kept.add((files / "ca.pem").read_text() + (files / "client.properties").read_text())
+        self.assertEqual(len(kept), 1)
+        self.assertEqual({file.stat().st_mode & 0o777 for file in files.iterdir()}, {0o600})
+        (files / "ca.key").write_text("")
+        self.refused(run("dev", "--secure", "--data", self.data, "--port", "0"), 1, "damaged", "remove")
+
+    def test_several_nodes_share_the_credentials(self):
+        cluster = self.serve(f"highwater dev --secure --nodes 3 --port {free_ports(6)} --override min.insync.replicas=3")
+        self.assertIn("hello\nfirst\n", self.follow_instructions(cluster))
+        self.assertEqual(cluster.stop(), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
