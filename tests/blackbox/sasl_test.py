@@ -1,13 +1,16 @@
 """PLAIN and SCRAM, the rules of a login, re-authentication and JAAS."""
 
+import os
 import struct
 import subprocess
 import time
 import unittest
 
-from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
+from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
 from certificates import Authority
+from harness import BINARY
 from sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
+from servers import free_port
 from waiting import PATIENCE, until
 
 PLAIN_JAAS = "listener.name.secure.plain.sasl.jaas.config"
@@ -37,6 +40,12 @@ class Passwords(SaslTest):
         client = password_settings(SCRAM[1], "ann") | stores | {"security.protocol": "SASL_SSL"}
         self.assertEqual(self.user_of(client), "User:ann")
         self.produce_steadily(client, 1)
+
+    def test_the_client_library_logs_in(self):
+        self.start()
+        self.set_environment({"BOOTSTRAP_SERVERS": f"127.0.0.1:{self.port}"})
+        done = subprocess.run([os.path.join(os.path.dirname(BINARY), "login_api")], capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_old_clients_send_bare_frames(self):
         self.start()
@@ -164,6 +173,13 @@ class Configuration(SaslTest):
                 ("sasl.mechanism.inter.broker.protocol", "OAUTHBEARER", "sasl.enabled.mechanisms"),
                 ("sasl.server.callback.handler.class", "com.example.Ldap", "com.example.Ldap")):
             self.start_fails(PASSWORD_MECHANISMS, {key: value}, key, cause)
+
+    def test_several_controllers_cannot_use_scram_among_themselves(self):
+        port = free_port()
+        self.start_fails(PASSWORD_MECHANISMS, listener_settings("controller", PASSWORD_MECHANISMS) | {
+            "listeners": f"SECURE://127.0.0.1:{self.port},CONTROLLER://127.0.0.1:{port}", "controller.quorum.bootstrap.servers": None,
+            "controller.quorum.voters": f"1@127.0.0.1:{port},2@127.0.0.1:{free_port()}", "sasl.mechanism.controller.protocol": SCRAM[0],
+            "listener.security.protocol.map": "SECURE:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"}, "sasl.mechanism.controller.protocol", "metadata log")
 
     def test_a_setting_that_reaches_no_listener_gets_a_warning(self):
         unused = ("sasl.jaas.config", "listener.name.other.plain.sasl.jaas.config", "listener.name.secure.gssapi.sasl.jaas.config")
