@@ -3,6 +3,7 @@
 #include <highwater/client.h>
 
 #include <cstdlib>
+#include <expected>
 #include <string>
 
 namespace highwater::kafka {
