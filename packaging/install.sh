@@ -64,7 +64,7 @@ fi
 
 fill "$here/highwater.service" "$prefix/lib/systemd/system/highwater.service"
 put 644 "$here/highwater.sysusers" "$prefix/lib/sysusers.d/highwater.conf"
-for document in README.md docs/configuration.md docs/installation.md docs/tools.md; do
+for document in README.md docs/{authentication,authorization,client,compatibility,configuration,installation,operations,performance,security,takeover,tools}.md; do
   put 644 "$here/../$document" "$share/doc/highwater/${document##*/}"
 done
 if [ -e "$destination$etc/highwater/server.properties" ]; then

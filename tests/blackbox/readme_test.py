@@ -1,45 +1,40 @@
-"""The first minute of README.md, as it stands there: every command, and what it prints."""
+"""The README's commands and their output, against a node on a free port. tests/docs/readme_test.py covers `make run`."""
 
-import os
 import re
-import subprocess
 import time
 import unittest
+from pathlib import Path
 
-from harness import BINARY, NodeTest, run
+from doc_runner import DocTest
+from harness import run
 
-from waiting import PATIENCE
-
-TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+TREE = Path(__file__).parents[2]
+README = (TREE / "README.md").read_text(encoding="utf-8")
 FIRST_MINUTE = 60  # seconds from the start of the node until a group has read the first record
 
 
-class Readme(NodeTest):
-    text: str
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        with open(os.path.join(TREE, "README.md"), encoding="utf-8") as readme:
-            cls.text = readme.read()
-
-    def test_the_first_minute(self) -> None:
+class Readme(DocTest):
+    def test_the_commands_print_what_the_readme_says(self):
         begun = time.monotonic()
-        port = self.dev().port
-        found = re.search(r"```sh\n([^`]*kcat[^`]*)```\n\nprints\n\n```\n([^`]*)```", self.text)
-        assert found is not None
-        commands, printed = found.groups()
-        done = subprocess.run(["bash", "-ec", commands.replace("localhost:9092", f"localhost:{port}")], capture_output=True, text=True,
-                              timeout=PATIENCE)
-        self.assertEqual((done.returncode, done.stdout), (0, printed), done.stderr)
+        text = README.replace("localhost:9092", f"localhost:{self.dev().port}")
+        commands, printed = re.search(r"```sh\n([^`]*kcat[^`]*)```\n\n```text\n([^`]*)```", text).groups()
+        self.assertEqual(self.shell("exec 2> stderr\ntrap 'cat stderr' ERR\n" + commands), printed)
         self.assertLess(time.monotonic() - begun, FIRST_MINUTE)
+        for line in re.findall(r"(?m)^build/release/bin/(.*)$", text):
+            self.assertIn("Usage:" if "--help" in line else "first", self.shell(line))
 
-    def test_commands_of_the_program_are_there(self) -> None:
-        named = set(re.findall(r"highwater ([a-z]+)\b(?: |`)", self.text))
+    def test_every_command_is_in_a_block_that_the_tests_run(self):
+        self.assertEqual({kind for kind, _ in re.findall(r"(?s)```(\w*)\n(.*?)```", README)}, {"sh", "text"})
+        self.assertEqual(re.findall(r"`(?:make|sudo|python3|kcat|\S*highwater|\S*kafka-[a-z-]+) [^`]*`", README), [])
+
+    def test_every_page_is_linked(self):
+        self.assertEqual([page.name for page in (TREE / "docs").glob("*.md") if f"(docs/{page.name}" not in README], [])
+
+    def test_the_guides_name_only_subcommands_that_exist(self):
+        text = README + "".join((TREE / "docs" / page).read_text(encoding="utf-8") for page in ("operations.md", "takeover.md"))
+        named = set(re.findall(r"highwater ([a-z][a-z-]*)", text))
         self.assertLessEqual({"dev", "format", "server", "init"}, named)
-        told = re.findall(r"(?m)^  ([a-z0-9-]+) ", run("--help").stdout)
-        self.assertLessEqual(named, set(told))
-        for line in re.findall(r"(?m)^build/release/bin/highwater (.*)$", self.text):
-            self.assertEqual(subprocess.run([BINARY, *line.split()], capture_output=True, timeout=PATIENCE).returncode, 0, line)
+        self.assertLessEqual(named, set(re.findall(r"(?m)^  ([a-z0-9-]+) ", run("--help").stdout)))
 
 
 if __name__ == "__main__":

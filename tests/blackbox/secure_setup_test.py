@@ -1,30 +1,18 @@
 """`highwater dev --secure`, and the commands of docs/security.md."""
 
-import os
 import re
-import shlex
-import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest, run
+from doc_runner import DocTest
+from harness import run
 
 from servers import free_ports
-from waiting import PATIENCE
 
 PAGE = Path(__file__).parents[2] / "docs" / "security.md"
 
 
-class SecureSetup(NodeTest):
-    def shell(self, script, status=0):
-        environment = {**os.environ, "PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}"}
-        done = subprocess.run(["bash", "-ec", script], cwd=self.folder, env=environment, capture_output=True, text=True, timeout=PATIENCE)
-        self.assertEqual(done.returncode, status, script + done.stdout + done.stderr)
-        return done.stdout + done.stderr
-
-    def serve(self, command):
-        return self.begin(*shlex.split(command)[1:], before=("env", "-C", self.folder))
-
+class SecureSetup(DocTest):
     def follow_instructions(self, node):
         node.wait_for("--list")
         return self.shell("\n".join(re.findall(r"(?m)^  ((?:echo|kcat|highwater) .*)$", node.output)))

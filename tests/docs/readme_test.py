@@ -2,7 +2,7 @@
 """Every command line of the README runs: `readme_test.py ROOT`.
 
 `make run` is started for real and left running while the other lines run against it; `make test` is what this test is
-part of, so it is only required that the change gate calls it. The Java block is compiled and run by tests/interop.
+part of, so it is only required that the change gate calls it.
 """
 
 import os

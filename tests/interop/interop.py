@@ -145,15 +145,15 @@ def console_consumer(report, apache, server, topics, corpus):
         report.check(f"console consumer reads {topic}", None if same else f"{len(run.stdout)} bytes differ: {run.stderr[-300:]!r}")
 
 
-def readme_program(report, apache, server, folder):
-    """The Java program of the README, as it stands there but for the port."""
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md"), encoding="utf-8") as readme:
-        program = re.search(r"```java\n(.*?)```", readme.read(), re.S).group(1)
+def java_example(report, apache, server, folder):
+    """The Java program of docs/compatibility.md, as written except for the port."""
+    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "compatibility.md"), encoding="utf-8") as page:
+        program = re.search(r"```java\n(.*?)```", page.read(), re.S).group(1)
     source = os.path.join(folder, "First.java")
     with open(source, "w", encoding="utf-8") as file:
         file.write(program.replace("localhost:9092", server.bootstrap))
     run = apache.run(source, timeout=60)
-    report.check("README's Java program", None if b"hello: from Java" in run.stdout else f"{run.stdout[-300:]!r} {run.stderr[-500:]!r}")
+    report.check("the documented Java program", None if b"hello: from Java" in run.stdout else f"{run.stdout[-300:]!r} {run.stderr[-500:]!r}")
 
 
 def dump_log(report, apache, data):
@@ -377,7 +377,7 @@ def clients_and_tools(arguments, report, folder, corpus, apache):
                 topics.append(f"java-file-{codec}")
             java(apache, report, server, *commands)
             report.check("kcat reads what was moved in transactions", clients.read_back(server.bootstrap, "java", "transactions"))
-            readme_program(report, apache, server, folder)
+            java_example(report, apache, server, folder)
             console_consumer(report, apache, server, topics if full else topics[-1:], corpus)
         else:
             report.skip("Java clients", "no jars")

@@ -1,0 +1,50 @@
+"""Every command block of docs/operations.md, as written except for the ports."""
+
+import re
+import unittest
+from pathlib import Path
+
+from doc_runner import DocTest
+
+from servers import free_ports
+from waiting import PATIENCE, until
+
+PAGE = Path(__file__).parents[2] / "docs" / "operations.md"
+
+
+class Operations(DocTest):
+    def test_the_commands_of_the_page_work(self):
+        port = free_ports(7)
+        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), PAGE.read_text(encoding="utf-8"))
+        dev, set_up, servers, add_voters, round_trip, health, set_up_broker, broker, reconfigure, remove_voter = re.findall(r"(?s)```sh\n(.*?)```", page)
+
+        def wait_for_healthy(*roles):
+            def healthy():
+                output = self.shell(health)
+                return "orders" not in output and sorted(re.findall(r"\b(Leader|Follower|Observer)\b", output)) == sorted(roles)
+
+            until(PATIENCE, f"a healthy cluster of {roles}", healthy)
+
+        cluster = self.serve(f"{dev} --port {port}")
+        cluster.wait_for("Highwater is ready")
+        wait_for_healthy("Leader", "Follower", "Follower")
+        self.assertEqual(cluster.stop(), 0)
+
+        self.shell(set_up)
+        nodes = [self.serve(line) for line in servers.splitlines()]
+        for node in nodes:
+            node.wait_ready()
+        self.shell(add_voters)
+        self.assertIn("\nhello\n", self.shell(round_trip))
+        wait_for_healthy("Leader", "Follower", "Follower")
+
+        self.shell(set_up_broker)
+        added = self.serve(broker).wait_ready()
+        self.assertIn("Completed updating", self.shell(reconfigure))
+        self.shell(remove_voter)
+        wait_for_healthy("Leader", "Follower", "Observer", "Observer")
+        self.assertEqual(added.stop(), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
