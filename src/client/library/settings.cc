@@ -93,6 +93,8 @@ Result<ProducerSettings> read_producer_settings(const Config& config) {
   Reader reader(config);
   ProducerSettings settings{.cluster = read_cluster(reader)};
   client::read_producer(reader, settings.producer);
+  // Programs rely on this; the tools count as Java does.
+  settings.producer.limits.limits_payload_only = true;
   const std::string partitioner = reader.word("partitioner.class", "");
   if (!partitioner.empty() && settings.producer.partitioning != client::Partitioning::round_robin)
     reader.refuse(

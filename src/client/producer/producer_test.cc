@@ -7,6 +7,12 @@
 
 #include "client/cluster/test_broker.h"
 #include "client/producer/producer_settings.h"
+#include "protocol/messages/add_partitions_to_txn_request.h"
+#include "protocol/messages/add_partitions_to_txn_response.h"
+#include "protocol/messages/end_txn_request.h"
+#include "protocol/messages/end_txn_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
 #include "protocol/messages/produce_request.h"
@@ -70,6 +76,7 @@ struct ProducerTest : ScriptedCluster {
     mute = throttle;
     response.throttle_time_ms = static_cast<std::int32_t>(throttle.ms());
     auto& topic = response.responses.emplace_back();
+    topic.name = request.topic_data[0].name;
     topic.topic_id = request.topic_data[0].topic_id;
     for (const auto& data : request.topic_data[0].partition_data) {
       std::pair result(ErrorCode::message_too_large, no_offset);
@@ -240,6 +247,41 @@ TEST_CASE("round robin skips a partition without a leader and finds new partitio
   test.leaders.push_back(1);
   test.run_for(Duration::from_seconds(21));
   CHECK(spread() == std::vector{3, 3, 3, 3});
+}
+
+TEST_CASE("aborting fails if an earlier commit took effect without its response") {
+  ProducerTest test({{"transactional.id", "x"}, {"max.block.ms", "1000"}});
+  test.on<messages::FindCoordinatorRequest>(
+      [](const auto&) { return messages::FindCoordinatorResponse{.node_id = 1, .host = "broker", .port = 9092}; }, 3);
+  test.on<messages::AddPartitionsToTxnRequest>([](const auto&) { return messages::AddPartitionsToTxnResponse{}; });
+  bool committed = false;
+  test.on<messages::EndTxnRequest>([&](const messages::EndTxnRequest& request) {
+    test.drop_response = !std::exchange(committed, true);
+    const ErrorCode code = request.committed ? ErrorCode::coordinator_load_in_progress : ErrorCode::invalid_txn_state;
+    return messages::EndTxnResponse{.error_code = api::wire_code(code)};
+  });
+  REQUIRE(test.wait(test.producer->take_over()).has_value());
+  REQUIRE(test.producer->begin_transaction().has_value());
+  REQUIRE(all_written(test.send(numbered(1))));
+  CHECK_FALSE(test.wait(test.producer->end_transaction(Transactions::End::commit)).has_value());
+  CHECK_FALSE(test.wait(test.producer->end_transaction(Transactions::End::abort)).has_value());
+  CHECK(test.producer->begin_transaction().has_value());
+}
+
+TEST_CASE("the record size limit can leave out headers and framing") {
+  for (const bool payload_only : {false, true}) {
+    ProducerTest test({{"max.request.size", "1000"}, {"linger.ms", "0"}});
+    ProducerOptions options = test.producer->options();
+    options.limits.limits_payload_only = payload_only;
+    test.producer.emplace(test.cluster(), options);
+    Values values = numbered(2);
+    values[0].resize(1000 - records::batch_header_size);
+    values[1].resize(1001 - records::batch_header_size);
+    const Reports reports = test.send(values);
+    CHECK(reports[0].code == (payload_only ? ErrorCode::none : ErrorCode::message_too_large));
+    CHECK(reports[1].code == ErrorCode::message_too_large);
+    CHECK(test.logs[0].values.size() == (payload_only ? 1U : 0U));
+  }
 }
 
 TEST_CASE("memory is bounded, and closing reports what is left") {

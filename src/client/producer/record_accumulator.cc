@@ -46,7 +46,8 @@ Appended RecordAccumulator::append_locked(const Destination& to, const records::
                                           ProducerBatch*& batch) {
   if (closed_) return Appended::closed;
   const std::size_t bytes = records::GrowingBatch::size_max(record);
-  if (records::batch_header_size + bytes > limits_.record_bytes_max) return Appended::too_large;
+  const std::size_t limited = limits_.limits_payload_only ? record.key.bytes.size() + record.value.bytes.size() : bytes;
+  if (records::batch_header_size + limited > limits_.record_bytes_max || bytes > INT32_MAX) return Appended::too_large;
   const bool unchecked = to.unchecked && to.partition.has_value();
   Topic* const topic = unchecked ? &ensure_topic(to.topic) : find_topic(to.topic);
   if (topic == nullptr || (!unchecked && topic->partition_count == 0)) return Appended::unknown_topic;

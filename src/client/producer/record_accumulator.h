@@ -29,6 +29,7 @@ struct BatchLimits {
   // A batch may grow to this size while earlier ones of its partition are incomplete: its records would wait anyway.
   std::size_t busy_bytes_max = 0;
   std::size_t record_bytes_max = INT32_MAX;  // of serialized_size()
+  bool limits_payload_only = false;          // record_bytes_max ignores the record's headers and framing
   std::size_t memory_bytes = 32 << 20;
 };
 

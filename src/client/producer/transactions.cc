@@ -228,8 +228,9 @@ io::Task<ClientResult<void>> Transactions::end(End end) {
       // Nothing was begun, or a commit went through whose response was lost, or the coordinator has forgotten the id.
       const bool is_over = error.is(ErrorCode::invalid_txn_state) || error.is(ErrorCode::invalid_producer_id_mapping) ||
                            error.is(ErrorCode::unknown_producer_id);
-      if (commits && error.origin == ClientError::Origin::link) may_be_committed_ = true;
       const bool keeps_open = commits && is_retriable(classify(api::ApiKey::end_txn, error));  // it may be tried again
+      // Whatever the last attempt's error, an earlier one may have taken effect.
+      if (keeps_open || (commits && error.origin == ClientError::Origin::link)) may_be_committed_ = true;
       if (keeps_open) co_return std::unexpected(error);
       if (commits || !is_over) co_return std::unexpected(note_error(api::ApiKey::end_txn, error));
       needs_epoch = true;
