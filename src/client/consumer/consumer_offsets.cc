@@ -48,7 +48,7 @@ void Consumer::start_at(const GroupPartition& partition, const ClientResult<Comm
   } else if (committed->offset != no_offset) {
     const FetchPosition position{committed->offset, committed->leader_epoch};
     buffer_.seek(partition, position);
-    buffer_.mark_committed(partition, position.offset);
+    if (member_ != nullptr) buffer_.mark_committed(partition, position.offset);  // see on_committed()
     fetch_from(partition, position);
   } else if (options_.fetch.reset == FetchOptions::Reset::none) {
     buffer_.push_error(
@@ -75,8 +75,11 @@ io::Task<ConsumerResult<Offset>> Consumer::position(GroupPartition partition) {
 
 io::Future<ConsumerResult<void>> Consumer::commit(OffsetsToCommit offsets) {
   if (commits_ == nullptr) return io::Future<ConsumerResult<void>>::ready(no_group_error());
-  for (auto& [partition, offset] : offsets)
+  for (auto& [partition, offset] : offsets) {
     if (offset.leader_epoch == no_epoch) offset.leader_epoch = buffer_.epoch_at(partition, offset.offset);
+    // The next automatic commit would otherwise overwrite this one with an older offset.
+    buffer_.mark_processed(partition, {offset.offset, offset.leader_epoch});
+  }
   return commits_->commit(std::move(offsets), now() + options_.call_timeout, CommitQueue::UnknownTopic::retry);
 }
 
@@ -109,7 +112,8 @@ bool Consumer::may_retry_commit(const GroupPartition& partition, const MemberIde
 }
 
 void Consumer::on_committed(const GroupPartition& partition, Offset offset) {
-  buffer_.mark_committed(partition, offset);
+  // Without a member, an offset expires unless it is committed again (offsets.retention.minutes).
+  if (member_ != nullptr) buffer_.mark_committed(partition, offset);
   transient_errors_.erase(Activity::commit);
 }
 

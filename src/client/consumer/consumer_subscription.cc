@@ -45,7 +45,9 @@ io::Task<ConsumerResult<void>> Consumer::unsubscribe() {
   if (member == nullptr) co_return ConsumerResult<void>{};
   if (std::exchange(is_stepping_, false)) member->coordinator().forget();  // a pending join would block the connection
   const ClientResult<void> left = co_await member->leave();
-  if (!left) co_return std::unexpected(ConsumerError::of(left.error(), "Leaving the group"));
+  // An expired member has left already.
+  if (!left && !left.error().is(api::ErrorCode::unknown_member_id))
+    co_return std::unexpected(ConsumerError::of(left.error(), "Leaving the group"));
   co_return ConsumerResult<void>{};
 }
 

@@ -11,6 +11,8 @@
 #include "protocol/messages/heartbeat_response.h"
 #include "protocol/messages/join_group_request.h"
 #include "protocol/messages/join_group_response.h"
+#include "protocol/messages/leave_group_request.h"
+#include "protocol/messages/leave_group_response.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "protocol/messages/offset_commit_request.h"
@@ -63,6 +65,7 @@ struct OnePartition final : RecordSink {
           ++metadata_requests;
           messages::MetadataResponse response = broker.metadata(request);
           response.brokers.push_back({.node_id = 2, .host = "broker", .port = 9093});  // dead
+          if (replica != no_node) response.brokers.push_back({.node_id = replica, .host = "bootstrap", .port = 9092});
           for (auto& topic : response.topics)
             topic = {.name = topic.name, .partitions = {{.leader_id = leader.node, .leader_epoch = leader.epoch}}};
           return response;
@@ -88,6 +91,10 @@ struct OnePartition final : RecordSink {
       CHECK(request.topics[0].topic.str() == "t");
       const auto& wanted = request.topics[0].partitions.at(0);
       messages::FetchResponse::PartitionData data;
+      if (replica != no_node && broker.last_host == "broker") {
+        data.preferred_read_replica = replica;
+        return messages::FetchResponse{.responses = {{.topic = "t", .partitions = {data}}}};
+      }
       std::vector<std::uint8_t> bytes;
       for (auto at = static_cast<std::size_t>(wanted.fetch_offset); at < log.size(); ++at)
         bytes.insert(bytes.end(), log[at].begin(), log[at].end());
@@ -163,6 +170,7 @@ struct OnePartition final : RecordSink {
 
   const GroupPartition partition{"t", 0};
   PartitionLeader leader{1, 3};
+  NodeId replica = no_node;  // the preferred read replica
   std::vector<std::vector<std::uint8_t>> log;
   FetchPosition committed;
   ErrorCode offset_error = ErrorCode::none, heartbeat_error = ErrorCode::none, next_commit_error = ErrorCode::none;
@@ -293,6 +301,48 @@ TEST_CASE("queued commits are merged, and a retry does not overwrite a later one
   CHECK(test.broker.wait(test.consumer->auto_commit()).has_value());
   CHECK(test.committed.offset == 9);
   CHECK(test.commit_requests == 2);
+}
+
+TEST_CASE("an automatic commit does not undo the application's commit") {
+  for (const Offset offset : {5, 6}) {  // within the last poll's records, and after them
+    OnePartition test({{"max.poll.records", "3"}, {"retry.backoff.ms", "6000"}});
+    while (test.received.size() < 6) test.poll();
+    test.next_commit_error = ErrorCode::coordinator_load_in_progress;  // still pending at the next interval
+    (void)test.consumer->commit({{test.partition, {.offset = offset}}});
+    test.broker.run_for(Duration::from_seconds(20));
+    CHECK(test.committed.offset == offset);
+  }
+}
+
+TEST_CASE("with assigned partitions unchanged offsets are committed again, so that they do not expire") {
+  OnePartition test({});
+  CHECK(test.broker.wait(test.consumer->unsubscribe()).has_value());
+  test.committed = {10, 3};
+  test.consumer->assign({test.partition});
+  CHECK(test.read() == "");
+  CHECK(test.commit_requests > 0);
+  test.committed = {};
+  CHECK(test.broker.wait(test.consumer->close()).has_value());
+  CHECK(test.committed == FetchPosition{10, 3});
+}
+
+TEST_CASE("a preferred read replica that the cached metadata lacks is looked up") {
+  OnePartition test({});
+  test.read();
+  test.replica = 3;
+  test.append("k");
+  CHECK(test.read() == "k");
+}
+
+TEST_CASE("leaving succeeds if the coordinator has already removed the member") {
+  for (const ErrorCode code : {ErrorCode::unknown_member_id, ErrorCode::fenced_instance_id}) {
+    OnePartition test({});
+    test.broker.on<messages::LeaveGroupRequest>([code](const auto&) {
+      return messages::LeaveGroupResponse{.members = {{.member_id = "m", .error_code = api::wire_code(code)}}};
+    });
+    test.read();
+    CHECK(test.broker.wait(test.consumer->close()).has_value() == (code == ErrorCode::unknown_member_id));
+  }
 }
 
 TEST_CASE("by_duration starts at the end if no record is that recent") {

@@ -112,7 +112,9 @@ io::Task<ConsumerResult<void>> CustomMember::leave() {
   task_.reset();
   coordinator_.forget();  // a pending join would block the connection
   const ClientResult<void> left = co_await membership_.leave();
-  if (!left) co_return std::unexpected(ConsumerError::of(left.error(), "Leaving the group"));
+  // An expired member has left already.
+  if (!left && !left.error().is(api::ErrorCode::unknown_member_id))
+    co_return std::unexpected(ConsumerError::of(left.error(), "Leaving the group"));
   co_return ConsumerResult<void>{};
 }
 

@@ -206,6 +206,18 @@ void FetchBuffer::mark_processed() {
   moved_.clear();
 }
 
+void FetchBuffer::mark_processed(const GroupPartition& partition, FetchPosition end) {
+  const std::lock_guard lock(mutex_);
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return;
+  PartitionState& state = found->second;
+  const bool advances = end.offset > state.processed.offset && end.offset < state.position.offset;
+  // After a seek the position may also be lower than what was processed.
+  if (end.offset < 0 || (!advances && end.offset != state.position.offset)) return;
+  state.processed = end;
+  state.needs_commit = true;
+}
+
 OffsetsToCommit FetchBuffer::uncommitted() const {
   const std::lock_guard lock(mutex_);
   OffsetsToCommit offsets;

@@ -74,6 +74,8 @@ class FetchBuffer {
 
   // The application has processed everything that was delivered.
   void mark_processed();
+  // The same for one partition up to `end`, if that much was delivered.
+  void mark_processed(const GroupPartition& partition, FetchPosition end);
   // Processed positions that have not been committed.
   OffsetsToCommit uncommitted() const;
   // All known positions.

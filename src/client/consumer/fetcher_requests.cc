@@ -122,6 +122,9 @@ void Fetcher::handle_response(NodeId node, const messages::FetchResponse& respon
       } else if (data.preferred_read_replica != no_node) {
         state.replica = data.preferred_read_replica;
         state.replica_until = now() + cluster_->options().metadata_age_max;
+        // Until the replica's address is known, the leader is asked again and returns no records.
+        if (!cluster_->brokers().contains(state.replica))
+          report(api::ApiKey::fetch, partition, ClientError::of(api::ErrorCode::replica_not_available));
       } else {
         handle_records(partition, state, data, frame, bytes_before);
       }
