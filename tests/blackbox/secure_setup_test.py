@@ -40,6 +40,28 @@ class SecureSetup(DocTest):
         self.assertIn("uthorization failed", self.shell(create_topic, 1))
         node.wait_for("User:bob")
 
+    def test_tools_name_the_cause_of_common_mistakes(self):
+        port = self.serve("highwater dev --secure --port 0").port_of("SASL_SSL")
+        page = PAGE.read_text(encoding="utf-8").replace(":9092", f":{port}")
+        self.shell(re.findall(r"(?s)```sh\n(.*?)```", page)[1])
+        alice = re.findall(r"(?s)```properties\n(.*?)```", page)[0]
+        for command, settings, status, expected in (
+            ("consume first -e", alice, 0, "hello"),
+            ("consume hidden -e", alice, 1, "TOPIC_AUTHORIZATION_FAILED"),
+            ("topic show hidden", alice, 1, "TOPIC_AUTHORIZATION_FAILED"),
+            ("group show hidden", alice, 1, "that you may describe"),
+            ("topic list", alice.replace("SASL_SSL", "SSL"), 1, "require a login (SASL_SSL)"),
+            ("topic list", alice.replace("ca.pem", "absent.pem"), 1, "(alice, line 3)"),
+            ("topics --list", alice.replace(";", ""), 1, "(alice, line 5)"),
+            ("topics --list", alice + "retries=x", 1, "Not a number of type INT (alice, line 6)"),
+            ("console-producer --topic first", alice + "linger.ms=x", 1, "(alice, line 6)"),
+            ("console-consumer --topic first", alice + "fetch.min.bytes=x", 1, "(alice, line 6)"),
+            ("console-producer --topic first --command-property retries=y", alice + "retries=x", 1, "of type INT\n"),
+        ):
+            with self.subTest(command=command, expected=expected):
+                Path(self.folder, "alice").write_text(settings, encoding="utf-8")
+                self.assertIn(expected, self.shell(f"highwater {command} --bootstrap-server localhost:{port} --command-config alice </dev/null", status))
+
     def test_existing_data_is_secured_and_credentials_survive_a_restart(self):
         self.dev().stop()
         files = Path(self.data + "-security")

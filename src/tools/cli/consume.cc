@@ -181,7 +181,7 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   const Outcome<Catalog> catalog = ask_catalog(*target.session);
   if (!catalog) return std::unexpected(catalog.error());
   const auto found = catalog->topics.find(topic);
-  if (found == catalog->topics.end()) return unknown_name("topic", topic, names_of(*catalog));
+  if (found == catalog->topics.end()) return unlisted_topic(*target.session, topic, names_of(*catalog));
   if (const Outcome<void> reached = reach_leaders(*target.session, topic); !reached)
     return std::unexpected(reached.error());
   if (const auto group = arguments.text("--group")) target.properties["group.id"] = *group;

@@ -34,7 +34,8 @@ Outcome<void> list(const Target& target) {
     rows.push_back(
         Json{{"group", group.id}, {"state", group.state}, {"type", group.type}, {"protocol", group.protocol}});
   if (rows.empty() && target.output == Output::table)
-    write_out("There are no groups yet: highwater consume TOPIC --group NAME\n");
+    write_out(is_secured(*target.session) ? "There are no groups that you may describe.\n"
+                                          : "There are no groups yet: highwater consume TOPIC --group NAME\n");
   else
     write_out(rows_text(rows, target.output));
   return {};
@@ -46,8 +47,12 @@ Outcome<void> find(const Target& target, const std::string& name) {
   if (!groups) return std::unexpected(groups.error());
   std::set<std::string> names;
   for (const ListedGroup& group : *groups) names.insert(group.id);
-  if (!names.contains(name)) return unknown_name("group", name, names);
-  return {};
+  if (names.contains(name)) return {};
+  // A request by name would show a denial, but could also create the offsets topic.
+  if (is_secured(*target.session))
+    return terse(
+        fmt::format("There is no group '{}' that you may describe.{}", shown(name), nearest_name(name, names)));
+  return unknown_name("group", name, names);
 }
 
 Outcome<void> show(const Target& target, const std::string& name) {

@@ -76,6 +76,20 @@ std::unexpected<Refusal> unknown_name(std::string_view kind, std::string_view na
   return terse(fmt::format("There is no {} '{}'.{}", kind, shown(name), nearest_name(name, known)));
 }
 
+std::unexpected<Refusal> unlisted_topic(Session& session, const std::string& name, const std::set<std::string>& known) {
+  // Only a request by name is denied, and gets the broker to log the missing ACL.
+  constexpr api::ErrorCode denied = api::ErrorCode::topic_authorization_failed;
+  const Outcome<Catalog> catalog = ask_catalog(session, {name});
+  if (catalog && catalog->topics.contains(name) && catalog->topics.at(name).error == denied)
+    return terse(fmt::format("Topic '{}': {} ({})", shown(name), api::error_text(denied), api::error_name(denied)));
+  return unknown_name("topic", name, known);
+}
+
+bool is_secured(Session& session) {
+  const auto& security = session.cluster().options().channel.security;
+  return security.tls || security.sasl;
+}
+
 std::set<std::string> names_of(const Catalog& catalog) {
   std::set<std::string> names;
   for (const auto& [name, topic] : catalog.topics) names.insert(name);

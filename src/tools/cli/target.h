@@ -37,6 +37,10 @@ std::set<std::string> names_of(const Catalog& catalog);
 std::string nearest_name(std::string_view name, const std::set<std::string>& known);
 // "There is no topic 'frist'. Did you mean 'first'?"
 std::unexpected<Refusal> unknown_name(std::string_view kind, std::string_view name, const std::set<std::string>& known);
+// For a topic that is missing from the listing `known`: it does not exist, or ACLs hide it.
+std::unexpected<Refusal> unlisted_topic(Session& session, const std::string& name, const std::set<std::string>& known);
+// Whether the connection uses TLS or SASL, which makes it likely that ACLs filter listings.
+bool is_secured(Session& session);
 
 // Connects to whoever leads the topic's partitions, so that a leader that cannot be reached is told at once, and not
 // when records have waited for their whole time.

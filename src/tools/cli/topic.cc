@@ -73,7 +73,9 @@ Outcome<void> list(const Target& target, const Arguments& arguments) {
   for (const std::string& name : *names)
     if (arguments.has("--all") || !api::is_internal_topic(name)) wanted.push_back(name);
   if (wanted.empty()) {
-    write_out(target.output == Output::json ? "[]\n" : "There are no topics yet: highwater topic create NAME\n");
+    const char* const sentence = is_secured(*target.session) ? "There are no topics that you may describe.\n"
+                                                             : "There are no topics yet: highwater topic create NAME\n";
+    write_out(target.output == Output::json ? "[]\n" : sentence);
     return {};
   }
   const auto plans = describe_topics(*target.session, wanted, std::nullopt);
@@ -98,7 +100,7 @@ Outcome<void> list(const Target& target, const Arguments& arguments) {
 Outcome<void> find(const Target& target, const std::string& name) {
   const Outcome<std::set<std::string>> names = known_topics(*target.session);
   if (!names) return std::unexpected(names.error());
-  if (!names->contains(name)) return unknown_name("topic", name, *names);
+  if (!names->contains(name)) return unlisted_topic(*target.session, name, *names);
   return {};
 }
 

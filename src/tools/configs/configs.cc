@@ -10,6 +10,7 @@
 #include "tools/configs/quotas.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/shown.h"
 #include "tools/frame/words.h"
 #include "tools/questions/catalog.h"
@@ -51,7 +52,7 @@ Outcome<std::vector<ConfigChange>> read_changes(const Options& options) {
   if (*file) {
     const Outcome<Properties> properties = read_command_config(*file);
     if (!properties) return std::unexpected(properties.error());
-    for (const auto& [key, value] : *properties) changes.push_back({key, value});
+    for (const auto& [key, value] : without_source(*properties)) changes.push_back({key, value});
   }
   if (*added)
     for (const std::string_view pair : split_outside_brackets(**added, ',')) {

@@ -7,8 +7,8 @@
 #include "io/linux/addresses.h"
 #include "protocol/api/api_table.h"
 #include "tools/frame/console.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/settings.h"
-#include "tools/frame/text_file.h"
 #include "tools/frame/words.h"
 
 namespace highwater::tools {
@@ -62,11 +62,7 @@ std::string constant_name(std::string_view request) {
 
 Outcome<Properties> read_command_config(const std::optional<std::string>& path) {
   if (!path) return Properties{};
-  const Outcome<std::string> text = read_text_file(*path);
-  if (!text) return std::unexpected(text.error());
-  Result<Properties> properties = parse_properties(*text);
-  if (!properties) return thrown("java.lang.IllegalArgumentException", *path + ": " + properties.error().text);
-  return std::move(*properties);
+  return read_properties_file(*path);
 }
 
 Outcome<Connection> read_connection(const Options& options) {
@@ -103,7 +99,7 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   if (controllers) options.nodes = client::ClusterOptions::Nodes::controllers;
   client::read_cluster(reader, options);
   const admin::Options call_options = admin::read_options(reader);
-  if (reader.wrong()) return not_created(wrong_setting(*reader.wrong()).error().text);
+  if (reader.wrong()) return not_created(wrong_setting(*reader.wrong(), reader.all()).error().text);
   warn_about_settings(connection);
   Outcome<std::vector<io::Address>> servers =
       find_servers(controllers ? "bootstrap.controllers" : "bootstrap.servers", connection);
@@ -198,9 +194,10 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   const std::string place = is_told ? io::address_text(known->second) : servers_;
   if (error == link::LinkError::malformed)
     return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?", place);
-  if (error == link::LinkError::disconnected && !is_told && cluster_->options().channel.security.tls != nullptr)
-    return fmt::format(
-        "{} closed the connection: security.protocol=SSL or SASL_SSL does not work on a PLAINTEXT listener", place);
+  const link::Security& security = cluster_->options().channel.security;
+  if (error == link::LinkError::disconnected && !is_told && security.tls != nullptr)
+    return fmt::format("{} closed the connection: check security.protocol. The listener may {}be a PLAINTEXT listener",
+                       place, security.sasl ? "" : "require a login (SASL_SSL), or ");
   if (!is_told && node != no_node && !cluster_->brokers().empty())
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told)

@@ -4,6 +4,7 @@
 
 #include "client/cluster/setting_keys.h"
 #include "tools/frame/console.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/session.h"
 
 namespace highwater::tools {
@@ -53,14 +54,31 @@ std::string sentence_about(const client::WrongSetting& wrong) {
   return fmt::format("Invalid value {} for configuration {}: {}", wrong.value, wrong.key, reason_of(wrong));
 }
 
+// A TLS or SASL error is reported for security.protocol; the key at fault is the first that its reason names.
+std::string_view key_at_fault(const client::WrongSetting& wrong, const Properties& properties) {
+  std::string_view found = wrong.key;
+  if (wrong.why != client::WrongSetting::Why::security) return found;
+  std::size_t first = wrong.reason.size();
+  for (const auto& [key, value] : properties) {
+    if (!key.starts_with("ssl.") && !key.starts_with("sasl.")) continue;
+    if (const std::size_t at = wrong.reason.find(key); at <= first) {
+      first = at;
+      found = key;
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
-std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong) {
-  return thrown("org.apache.kafka.common.config.ConfigException", sentence_about(wrong));
+std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong, const Properties& properties) {
+  std::string text = sentence_about(wrong);
+  if (const auto source = source_of(properties, key_at_fault(wrong, properties))) text += fmt::format(" ({})", *source);
+  return thrown("org.apache.kafka.common.config.ConfigException", std::move(text));
 }
 
 void warn_about_settings(const Connection& connection) {
-  for (const std::string& warning : client::setting_warnings(connection.properties)) {
+  for (const std::string& warning : client::setting_warnings(without_source(connection.properties))) {
     if (connection.audience == Connection::Audience::people) {
       complain("{}\n", warning);
     } else {

@@ -8,7 +8,7 @@ Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {
   client::SettingReader reader(properties);
   ProducerSettings settings;
   client::read_producer(reader, settings);
-  if (reader.wrong()) return wrong_setting(*reader.wrong());
+  if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);
   return settings;
 }
 

@@ -28,7 +28,7 @@ Outcome<client::ConsumerOptions> read_consumer_settings(const Properties& proper
   client::SettingReader reader(properties);
   client::ConsumerOptions options;
   const std::vector<std::string> warnings = client::read_consumer(reader, options);
-  if (reader.wrong()) return wrong_setting(*reader.wrong());
+  if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);
   for (const std::string& warning : warnings) write_log(Weight::warning, warning, "highwater");
   return options;
 }
