@@ -32,6 +32,9 @@ class SecureSetup(DocTest):
         node = self.serve(server)
         node.port_of("SSL")
         self.assertIn("Created topic orders", self.shell(create_topic))
+        self.shell("cat server.properties admin.properties > both")
+        add_controller = f"highwater metadata-quorum --bootstrap-server localhost:{port} --command-config both add-controller --dry-run"
+        self.assertNotIn("WARN", self.shell(add_controller))
         self.shell(renew)
         node.wait_for("Listener SSL reloaded")
         self.assertIn("Completed updating", self.shell(reconfigure))

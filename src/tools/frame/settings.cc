@@ -78,7 +78,11 @@ std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong, const 
 }
 
 void warn_about_settings(const Connection& connection) {
-  for (const std::string& warning : client::setting_warnings(without_source(connection.properties))) {
+  Properties settings = without_source(connection.properties);
+  // add-controller takes a node's configuration file, in which server keys are expected.
+  if (settings.contains("process.roles"))
+    std::erase_if(settings, [](const auto& entry) { return client::unknown_setting(entry.first).has_value(); });
+  for (const std::string& warning : client::setting_warnings(settings)) {
     if (connection.audience == Connection::Audience::people) {
       complain("{}\n", warning);
     } else {
