@@ -5,6 +5,7 @@ import struct
 import subprocess
 import time
 import unittest
+from pathlib import Path
 
 from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
 from certificates import Authority
@@ -112,6 +113,26 @@ class BeforeLogin(SaslTest):
             self.assertEqual(client.closes_silently(), topic == "wrong")
         self.assertEqual(self.tool("topics", password_settings("PLAIN", "ann"), "--list").split(), ["ann"])
 
+    def test_requests_behind_a_login_are_not_read_ahead(self):
+        def resident_bytes():
+            return int(Path(f"/proc/{node.process.pid}/statm").read_text(encoding="ascii").split()[1]) * os.sysconf("SC_PAGESIZE")
+
+        def pipeline(password):
+            client = self.connect()
+            client.socket.sendall(APIS["SaslHandshake"].frame(1, {"Mechanism": "PLAIN"})
+                                  + APIS["SaslAuthenticate"].frame(1, {"AuthBytes": b"\0ann\0" + password})
+                                  + struct.pack(">ihhih", 10, 18, 0, 1, -1) * 4000)
+            client.receive(1)
+            return client
+
+        node = self.start(changes={"connection.failed.authentication.delay.ms": PATIENCE * 1000})
+        good = pipeline(b"ann-secret")
+        self.assertEqual({good.receive(1).take("h") for _ in range(4001)}, {0})
+        before = resident_bytes()
+        for _ in range(100):
+            pipeline(b"wrong-secret")
+        self.assertLess((resident_bytes() - before) / 100, 200 << 10)
+
     def test_a_large_frame_is_refused_at_once(self):
         node = self.start()
         client = self.connect()
@@ -188,6 +209,13 @@ class Configuration(SaslTest):
             node.wait_for(f"'{key}' has no effect")
         self.assertNotIn(f"'{PLAIN_JAAS}'", node.output)
         self.assertIn("sasl.username has no effect", self.tool("topics", password_settings("PLAIN", "ann") | {"sasl.username": "x"}, "--list"))
+
+    def test_a_dynamic_setting_gets_a_warning_and_stays_secret(self):
+        node = self.start()
+        broker = ("configs", password_settings("PLAIN", "ann"), "--broker", "1")
+        self.tool(*broker, "--alter", "--add-config-file", self.write("change", f"{PLAIN_JAAS}={jaas('PLAIN', user_zoe='zoe-secret')}"))
+        node.wait_for(f"change nothing yet: {PLAIN_JAAS}")
+        self.assertIn(PLAIN_JAAS, self.tool(*broker, "--describe", "--all"))
 
     def test_a_tool_explains_a_bad_setting(self):
         self.start({"PLAIN": ACCOUNTS})

@@ -13,6 +13,9 @@
 namespace highwater::server {
 namespace {
 
+// A waiting request takes several times the size of a tiny frame, so little is read ahead of a login.
+constexpr std::size_t read_bytes_before_login = 1 << 10;
+
 bool is_produce(const Handler& handler) { return handler.key == api::ApiKey::produce; }
 
 // Both wait for a disk, and what comes later takes effect later: their waits may overlap.
@@ -148,6 +151,7 @@ void Connection::check_deadlines(Instant now) {
 // -- reading ----------------------------------------------------------------------------------------------------------
 
 bool Connection::may_read() const {
+  if (awaits_login() && next_waiting_ < waiting_.size()) return false;
   return !input_ended_ && !muted_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
          in_flight_bytes_ < in_flight_bytes_max && in_flight_ < in_flight_requests_max &&
          unsent_bytes_ < unsent_bytes_max && memory_allows();
@@ -190,7 +194,8 @@ Connection::Left Connection::read_what_is_there() {
   if (room_.memory.bytes_full()) room_.finishing = this;
   while (total < turn_bytes_max && !input_ended_) {
     if (!room_.scratch.sole_owner()) room_.scratch = Slice::allocate(scratch_bytes);
-    const MutableBytes space = frames_.space(room_.scratch);
+    MutableBytes space = frames_.space(room_.scratch);
+    if (awaits_login()) space = space.first(std::min(space.size(), read_bytes_before_login));
     const io::IoResult<std::optional<std::size_t>> got = socket_->try_read(space);
     if (!got || !got->has_value() || **got == 0) {
       frames_.settle();
@@ -222,6 +227,7 @@ Connection::Left Connection::read_what_is_there() {
       frame_begun_ = room_.reactor.now();
     }
     if (count < space.size()) return Left::nothing;
+    if (completed && awaits_login()) break;
   }
   return Left::perhaps_more;
 }
