@@ -26,6 +26,21 @@ struct ReloadJob {
   void run() { result = listener->reload(config, phase, now); }
 };
 
+Properties dynamic_config(const configs::BrokerSettings& settings, const metadata::MetadataImage& image) {
+  constexpr auto broker = metadata::ResourceType::broker;
+  return configs::effective_broker_configs(
+      {settings.text, image.configs(broker, ""), image.configs(broker, std::to_string(settings.node_id))});
+}
+
+// Only the node's own identity falls back. The file's trust settings might admit clients that were locked out since.
+Properties with_key_store_of(const Properties& file, Properties config) {
+  std::erase_if(config, [](const auto& entry) {
+    return entry.first.contains("ssl.keystore.") || entry.first.ends_with("ssl.key.password");
+  });
+  config.insert(file.begin(), file.end());
+  return config;
+}
+
 }  // namespace
 
 CertificateReloader::CertificateReloader(io::Reactor& reactor, const configs::BrokerSettings& settings,
@@ -48,11 +63,9 @@ io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
 }
 
 io::Task<Result<void>> CertificateReloader::reload(Watched& watched, const metadata::ImageHandle& image) {
-  constexpr auto broker = metadata::ResourceType::broker;
   const auto job = std::make_shared<ReloadJob>();
   job->listener = watched.listener;
-  job->config = configs::effective_broker_configs(
-      {settings_.text, image->configs(broker, ""), image->configs(broker, std::to_string(settings_.node_id))});
+  job->config = dynamic_config(settings_, *image);
   if (serving_) job->phase = ListenerTls::Phase::serving;
   job->now = reactor_.wall_now();
   co_await io::on_worker(reactor_, job, &ReloadJob::run);
@@ -70,9 +83,19 @@ io::Task<Result<void>> CertificateReloader::finish_start(const metadata::ImageHa
   for (Watched& watched : watched_) {
     const ListenerTls& listener = *watched.listener;
     const Result<void> reloaded = co_await reload(watched, image);
-    if (!reloaded)
-      co_return failure(
-          fmt::format("dynamic configuration of listener {}: {}", listener.name(), reloaded.error().text));
+    if (!reloaded) {
+      // Correcting a dynamic setting needs a running controller, which may be this node.
+      const auto job = std::make_shared<ReloadJob>();
+      job->listener = watched.listener;
+      job->config = with_key_store_of(settings_.text, dynamic_config(settings_, *image));
+      job->now = reactor_.wall_now();
+      co_await io::on_worker(reactor_, job, &ReloadJob::run);
+      if (!job->result)
+        co_return failure(fmt::format("dynamic configuration of listener {}: {}", listener.name(),
+                                      printable(job->result.error().text)));
+      log_.error("Listener {} uses the key store of the configuration file instead of the dynamic one: {}",
+                 listener.name(), reloaded.error().text);
+    }
     const io::tls::ContextHandle client = listener.client()->current();
     const io::tls::ContextHandle server = listener.server()->current();
     if (listener.name() != settings_.inter_broker_listener_name || client == nullptr || server == nullptr) continue;

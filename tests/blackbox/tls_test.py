@@ -215,6 +215,23 @@ class Reload(TlsTest):
         self.start()
         self.assertEqual(self.serial(), 77)
 
+    def test_a_lost_dynamic_key_store_falls_back_to_the_file_but_trust_does_not(self):
+        self.start()
+        renewed, trusted = self.ca.issue("/CN=node"), Path(self.folder, "trusted.pem")
+        trusted.write_bytes(Path(self.ca.certificate).read_bytes())
+        for step in (("keystore.location", renewed), ("truststore.location", str(trusted)), ("client.auth", "required")):
+            self.assertEqual(self.alter(*step), (0, None))
+        self.node.stop()
+        os.remove(renewed)
+        self.start()
+        self.node.wait_for("uses the key store of the configuration file")
+        self.assertTrue(self.connect(self.ca.context(self.keystore)).api_versions())
+        with self.assertRaises(OSError):
+            self.connect().api_versions()
+        self.node.stop()
+        trusted.unlink()
+        self.refused(run("server", self.tls_config()), 1, "dynamic configuration of listener SSL", "trusted.pem")
+
     def test_an_expired_certificate_of_another_listener_is_a_warning(self):
         self.start(listeners="SSL://127.0.0.1:0,OUTSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
                    listener_name_outside_ssl_keystore_location=self.ca.issue("/CN=outside", days=-1))
