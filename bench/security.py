@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -22,36 +23,50 @@ from brokers import CLIENT_CPU, Apache, Broker, Highwater
 
 from certificates import RSA, Authority, connect_tls
 from kafka_wire import Connection, string
-from servers import free_port
+from servers import free_port, wait_for_port
 
 RECORD_BYTES = 10_000
-LOGIN_THREADS = 8
+LOGIN_THREADS, LOGIN_SECONDS = 8, 3
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 ACLS, ACLS_PER_REQUEST = 100_000, 5_000
 SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE = 17, 30, 36
 TOPIC, LITERAL, PREFIXED, ALL, ALLOW = 2, 3, 4, 2, 3
 
 
-def reconfigure(broker: Broker, settings: dict[str, str]) -> None:
-    broker.stop()
-    with open(broker.config, "a", encoding="utf-8") as file:
-        file.writelines(f"{key}={value}\n" for key, value in settings.items())
-    broker.start()
-    with Connection(broker.port) as connection:
-        connection.api_versions()
+class WithSettings(Broker):
+    """Adds settings that depend on the broker's ports."""
+
+    def __init__(self, extra: Callable[[Broker], dict[str, str]], *arguments: str) -> None:
+        self.extra = extra
+        super().__init__(*arguments)
+
+    def format(self) -> None:
+        with open(self.config, "a", encoding="utf-8") as file:
+            file.writelines(f"{key}={value}\n" for key, value in self.extra(self).items())
+        super().format()
 
 
-def add_secure_listener(broker: Broker, authority: Authority) -> int:
-    port = int(free_port())
+class SecureHighwater(WithSettings, Highwater):
+    warm_up_seconds = 1
+
+
+class SecureApache(WithSettings, Apache):
+    warm_up_seconds = 45  # for the JIT compiler
+
+    def settings(self) -> dict[str, str]:
+        return {"log.initial.task.delay.ms": "500"}  # else no topic is deleted in the first 30 seconds
+
+
+def secure_listener(broker: Broker, port: int, authority: Authority) -> dict[str, str]:
     listeners = f"PLAINTEXT://127.0.0.1:{broker.port},SASL_SSL://127.0.0.1:{port}"
-    reconfigure(broker, {
+    return {
         "listeners": f"{listeners},CONTROLLER://127.0.0.1:{broker.controller_port}",
         "advertised.listeners": listeners,
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
         "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256",
         "sasl.enabled.mechanisms": "PLAIN",
         "listener.name.sasl_ssl.plain.sasl.jaas.config": 'org.apache.kafka.common.security.plain.PlainLoginModule required user_bench="bench";',
-        **authority.pem_settings(authority.issue("/CN=broker"))})
-    return port
+        **authority.pem_settings(authority.issue("/CN=broker"))}
 
 
 def log_in(port: int, context: ssl.SSLContext) -> Connection:
@@ -63,11 +78,19 @@ def log_in(port: int, context: ssl.SSLContext) -> Connection:
     return connection
 
 
-def measure_logins(broker: Broker, port: int, context: ssl.SSLContext, count: int) -> dict[str, float]:
+def measure_logins(broker: Broker, port: int, context: ssl.SSLContext) -> dict[str, float]:
+    def repeat(_: int) -> int:
+        done = 0
+        while time.monotonic() < began + LOGIN_SECONDS:
+            log_in(port, context).socket.close()
+            done += 1
+        return done
+
     cpu, began = broker.cpu_ns(), time.monotonic()
     with ThreadPoolExecutor(LOGIN_THREADS) as pool:
-        list(pool.map(lambda _: log_in(port, context).socket.close(), range(count)))
-    return {"logins per second": count / (time.monotonic() - began), "logins per CPU second": count * 1e9 / (broker.cpu_ns() - cpu)}
+        count = sum(pool.map(repeat, range(LOGIN_THREADS)))
+    seconds, busy = time.monotonic() - began, (broker.cpu_ns() - cpu) / 1e9
+    return {"logins per second": count / seconds, "logins per broker CPU second": count / busy, "broker CPU load during logins": busy / seconds}
 
 
 def measure_transfer(broker: Broker, port: int, authority: Authority, records: Path) -> dict[str, float]:
@@ -80,24 +103,34 @@ def measure_transfer(broker: Broker, port: int, authority: Authority, records: P
     figures = {}
     for name, arguments in (("produce", ["-P", "-l", str(records)]), ("fetch", ["-C", "-c", str(size // RECORD_BYTES), "-f", "."])):
         cpu = broker.cpu_ns()
-        subprocess.run(kcat + arguments, check=True, stdout=subprocess.DEVNULL, timeout=300)
+        subprocess.run(kcat + arguments, check=True, stdout=subprocess.DEVNULL, timeout=60)
         figures[f"{name}: CPU seconds per GB"] = (broker.cpu_ns() - cpu) / size
     broker.delete(topic)
     return figures
 
 
-def measure_tls(broker: Broker, authority: Authority, records: Path, rounds: int, logins: int) -> dict[str, float]:
-    port, context = add_secure_listener(broker, authority), authority.context()
+def measure_idle_memory(broker: Broker, port: int, context: ssl.SSLContext) -> dict[str, float]:
     log_in(port, context).socket.close()
     before = broker.memory("RssAnon")
     with contextlib.ExitStack() as idle:
         for _ in range(500):
             idle.enter_context(log_in(port, context))
-        memory = {"KiB per idle connection": (broker.memory("RssAnon") - before) * 1024 / 500}
-    # The first half warms up the JIT compiler and the page cache.
-    samples = [measure_transfer(broker, port, authority, records) | measure_logins(broker, port, context, logins) for _ in range(2 * rounds)][rounds:]
+        return {"KiB per idle connection": (broker.memory("RssAnon") - before) * 1024 / 500}
+
+
+def measure_tls(broker: SecureHighwater | SecureApache, port: int, authority: Authority, records: Path, rounds: int) -> dict[str, float]:
+    def one_round() -> dict[str, float]:
+        return measure_transfer(broker, port, authority, records) | measure_logins(broker, port, context)
+
+    context = authority.context()
+    wait_for_port(port, broker.server.process, 60)
+    memory = measure_idle_memory(broker, port, context) if isinstance(broker, Highwater) else {}  # a JVM's size shows its heap policy
+    warm = time.monotonic() + broker.warm_up_seconds
+    while time.monotonic() < warm:
+        one_round()
+    samples = [one_round() for _ in range(rounds)]
     medians = {name: statistics.median(sample[name] for sample in samples) for name in samples[0]}
-    return medians | memory if isinstance(broker, Highwater) else medians  # a JVM's resident size shows its heap policy
+    return medians | memory
 
 
 def create_acls(broker: Broker) -> None:
@@ -106,7 +139,7 @@ def create_acls(broker: Broker) -> None:
 
     # One in a hundred covers the measured topics, for another user.
     acls = [acl("bench-" if i % 100 == 0 else f"bench-x{i}", LITERAL if i % 2 else PREFIXED, f"user{i}") for i in range(ACLS - 1)]
-    acls.append(acl("bench-", PREFIXED, "ANONYMOUS"))
+    acls.insert(0, acl("bench-", PREFIXED, "ANONYMOUS"))  # first: the broker applies ACLs after the response
     with Connection(broker.port) as connection:
         for first in range(0, ACLS, ACLS_PER_REQUEST):
             response = connection.call(CREATE_ACLS, 1, struct.pack(">i", ACLS_PER_REQUEST) + b"".join(acls[first:first + ACLS_PER_REQUEST]))
@@ -118,7 +151,6 @@ def create_acls(broker: Broker) -> None:
 
 def measure_acls(plain: Broker, guarded: Broker, rounds: int) -> float:
     """Returns the throughput with ACLs as a fraction of that without an authorizer."""
-    reconfigure(guarded, {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
     create_acls(guarded)
 
     def rate(broker: Broker) -> float:
@@ -132,29 +164,32 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binaries", required=True, help="directory of highwater and rawgen")
     parser.add_argument("--jars", help="Apache Kafka's jars; without them only Highwater is measured")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--megabytes", type=int, default=300, help="per round")
-    parser.add_argument("--logins", type=int, default=1000, help="per round")
     given = parser.parse_args()
     os.sched_setaffinity(0, {int(CLIENT_CPU)})
     with tempfile.TemporaryDirectory(prefix="highwater-security-") as folder, contextlib.ExitStack() as running:
 
-        def start(name: str) -> Broker:
+        def start(name: str, extra: Callable[[Broker], dict[str, str]]) -> SecureHighwater | SecureApache:
             common = os.path.join(folder, name), "page-cache", os.path.join(given.binaries, "rawgen")
-            broker = Apache(given.jars, *common) if name == "apache" else Highwater(given.binaries, *common)
+            broker = SecureApache(extra, given.jars, *common) if name == "apache" else SecureHighwater(extra, given.binaries, *common)
             running.callback(broker.stop)
             return broker
 
+        def tls_figures(name: str) -> dict[str, float]:
+            port = int(free_port())
+            figures = measure_tls(start(name, lambda broker: secure_listener(broker, port, authority)), port, authority, records, given.rounds)
+            running.close()
+            return figures
+
         authority, records = Authority(os.path.join(folder, "ca"), RSA), Path(folder, "records")
         records.write_bytes((b"x" * (RECORD_BYTES - 1) + b"\n") * (given.megabytes * 1_000_000 // RECORD_BYTES))
-        ours = measure_tls(start("highwater"), authority, records, given.rounds, given.logins)
-        running.close()
-        theirs = measure_tls(start("apache"), authority, records, given.rounds, given.logins) if given.jars else {}
-        running.close()
+        ours, theirs = tls_figures("highwater"), tls_figures("apache") if given.jars else {}
         print("| | Highwater | Apache Kafka | ratio |\n|---|---|---|---|")
         for name, value in ours.items():
             print(f"| {name} | {value:.2f} | " + (f"{theirs[name]:.2f} | {value / theirs[name]:.2f} |" if name in theirs else "| |"))
-        print(f"| throughput with {ACLS:,} ACLs | {measure_acls(start('plain'), start('guarded'), given.rounds):.1%} | | |")
+        fraction = measure_acls(start("plain", lambda _: {}), start("guarded", lambda _: AUTHORIZER), given.rounds)
+        print(f"| throughput with {ACLS:,} ACLs | {fraction:.1%} | | |")
     return 0
 
 
