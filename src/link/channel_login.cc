@@ -5,6 +5,7 @@
 
 #include "foundation/base/utf8.h"
 #include "foundation/wire/reader.h"
+#include "link/authentication_log.h"
 #include "link/channel.h"
 #include "link/sasl_login.h"
 #include "protocol/api/error_code.h"
@@ -87,8 +88,13 @@ io::Task<LinkResult<void>> Channel::log_in() {
   std::string challenge;
   for (int round = 0; round < login_rounds_max; ++round) {
     const SaslExchange::Step step = co_await steps->respond(challenge);
-    if (!step)
-      co_return login_failed(fmt::format("SASL login with {} failed: {}", login->mechanism(), step.error().text));
+    if (!step) {
+      const auto failed =
+          login_failed(fmt::format("SASL login with {} failed: {}", login->mechanism(), step.error().text));
+      if (!steps->failure_is_retriable()) co_return failed;
+      if (options_.security.log != nullptr) options_.security.log->report(address_, failure_text_, reactor_->now());
+      co_return std::unexpected(LinkError::unreachable);
+    }
     if (!*step) co_return LinkResult<void>();
     const Instant sent = reactor_->now();
     const messages::SaslAuthenticateRequest request{.auth_bytes = wire::Blob(as_bytes(**step))};

@@ -20,6 +20,8 @@ class SaslExchange {
   virtual ~SaslExchange() = default;
   // `challenge` is the server's last message; empty in the first call.
   virtual io::Task<Step> respond(std::string challenge) = 0;
+  // True if respond() failed because the KDC or OAuth provider is unavailable, so that a later login may succeed.
+  virtual bool failure_is_retriable() const { return false; }
 };
 
 // The credentials of a client or node. Shared by its connections on all cores.

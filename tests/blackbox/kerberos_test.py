@@ -43,6 +43,15 @@ class Kerberos(SaslTest):
             client.handshake("GSSAPI")
             self.login_fails(client.exchange, garbage)
 
+    def test_an_unavailable_kdc_is_retried_until_the_timeout(self):
+        self.start(self.own, SERVICE)
+        self.kdc.kinit("Ann")
+        self.kdc.close()
+        for client in (self.client("Ann"), client_settings("GSSAPI", useTicketCache="true", serviceName="kafka")):
+            output = self.tool("topics", client | {"default.api.timeout.ms": 3000, "request.timeout.ms": 3000}, "--list", status=1)
+            self.assertIn("TimeoutException", output)
+            self.assertIn("Cannot contact any KDC", output)
+
     def test_nodes_replicate_and_renew_with_kerberos(self):
         self.start_pair(self.own, self.own, SERVICE | {"connections.max.reauth.ms": 3000})
         self.produce_steadily(self.client("Ann"), 4)

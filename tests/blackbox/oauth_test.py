@@ -75,6 +75,23 @@ class OAuth(SaslTest):
         self.provider.keys, self.provider.failures = [SigningKey(self.folder, "second")], 0
         until(PATIENCE, "the end of the old key", lambda: not self.accepts(token))
 
+    def test_a_past_outage_does_not_keep_a_withdrawn_key_valid(self):
+        self.start(MECHANISMS, self.settings | {"sasl.oauthbearer.jwks.endpoint.refresh.ms": 1})
+        token = self.provider.token("ann")
+        self.provider.failures = 1
+        self.assertTrue(self.accepts(token))
+        self.provider.keys = [SigningKey(self.folder, "second")]
+        time.sleep(6.5)  # without logins, for longer than the backoff and the timeout of a fetch
+        self.assertFalse(self.accepts(token))
+
+    def test_a_client_outlasts_an_outage_of_the_provider(self):
+        self.start(MECHANISMS, self.settings)
+        self.provider.failures = 3
+        self.tool("topics", self.client() | {"sasl.login.retry.backoff.max.ms": 0}, "--list")
+        self.provider.failures = 1000
+        impatient = {"sasl.login.retry.backoff.max.ms": 0, "default.api.timeout.ms": 3000, "request.timeout.ms": 3000}
+        self.assertIn("HTTP status 503", self.tool("topics", self.client() | impatient, "--list", status=1))
+
     def test_tools_get_tokens_from_the_provider_or_a_file(self):
         self.start(MECHANISMS, self.settings)
         self.provider.failures = 2

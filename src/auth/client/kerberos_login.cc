@@ -12,6 +12,7 @@ class GssapiInitiator {
   GssapiInitiator(const io::KerberosLogin& login, std::string service) : login_(login), service_(std::move(service)) {}
 
   bool complete() const { return complete_; }
+  bool kdc_unavailable() const { return context_ != nullptr && context_->kdc_unavailable(); }
 
   Result<std::string> respond(std::string_view challenge) {
     if (context_ == nullptr) {
@@ -47,6 +48,7 @@ class GssapiClientExchange final : public link::SaslExchange {
     if (!message) co_return std::unexpected(message.error());
     co_return std::move(*message);
   }
+  bool failure_is_retriable() const override { return initiator_->kdc_unavailable(); }
 
  private:
   io::Reactor& reactor_;

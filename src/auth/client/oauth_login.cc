@@ -17,13 +17,13 @@ class OAuthLogin final : public link::SaslLogin {
   bool replaces_credential() const override { return true; }
   std::unique_ptr<link::SaslExchange> begin(io::Reactor& reactor, const std::string& host) override;
 
-  io::Task<link::SaslExchange::Step> first_message(io::Reactor& reactor) {
-    Result<std::string> token;
+  io::Task<Result<std::string, TokenSource::Error>> first_message(io::Reactor& reactor) {
     if (source_ == nullptr) {
-      token = sasl::create_unsigned_token(entry_, reactor.wall_now());
-    } else {
-      token = co_await source_->token(reactor);
+      const auto created = sasl::create_unsigned_token(entry_, reactor.wall_now());
+      if (!created) co_return std::unexpected(TokenSource::Error{created.error().text});
+      co_return sasl::bearer_message(*created, extensions_);
     }
+    const auto token = co_await source_->token(reactor);
     if (!token) co_return std::unexpected(token.error());
     co_return sasl::bearer_message(*token, extensions_);
   }
@@ -40,16 +40,23 @@ class OAuthClientExchange final : public link::SaslExchange {
 
   io::Task<Step> respond(std::string challenge) override {
     const int round = rounds_++;
-    if (round == 0) co_return co_await login_.first_message(reactor_);
+    if (round == 0) {
+      auto message = co_await login_.first_message(reactor_);
+      if (message) co_return std::move(*message);
+      retriable_ = message.error().retriable;
+      co_return failure(message.error().text);
+    }
     if (round > 1) co_return failure("the server refused the token");
     if (challenge.empty()) co_return std::nullopt;
     co_return std::string(sasl::bearer_error_acknowledgement);
   }
+  bool failure_is_retriable() const override { return retriable_; }
 
  private:
   io::Reactor& reactor_;
   OAuthLogin& login_;
   int rounds_ = 0;
+  bool retriable_ = false;
 };
 
 std::unique_ptr<link::SaslExchange> OAuthLogin::begin(io::Reactor& reactor, const std::string& /*host*/) {

@@ -66,15 +66,14 @@ TokenSource::TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint
       period_min_ms_(settings.number("sasl.login.refresh.min.period.seconds") * 1000),
       buffer_ms_(settings.number("sasl.login.refresh.buffer.seconds") * 1000) {}
 
-io::Task<Result<std::string>> TokenSource::token(io::Reactor& reactor) {
+io::Task<Result<std::string, TokenSource::Error>> TokenSource::token(io::Reactor& reactor) {
   const Instant deadline = reactor.now() + backoff_max_;
   for (Duration pause = backoff_;; pause = pause * 2) {
     const WallTime now = reactor.wall_now();
     if (auto value = cached(now)) co_return std::move(*value);
     const auto job = [this, now] { return refresh(now); };
     auto fresh = co_await worker_.call<Result<std::string, Error>>(reactor, job);
-    if (fresh) co_return std::move(*fresh);
-    if (!fresh.error().retriable || reactor.now() + pause > deadline) co_return failure(fresh.error().text);
+    if (fresh || !fresh.error().retriable || reactor.now() + pause > deadline) co_return fresh;
     co_await reactor.sleep_until(reactor.now() + pause);
   }
 }

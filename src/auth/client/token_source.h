@@ -16,18 +16,18 @@ namespace highwater::auth {
 
 class TokenSource {
  public:
-  static Result<std::unique_ptr<TokenSource>> create(const SaslSettings& settings);
-  TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint);
-
-  // Retries an unavailable provider for sasl.login.retry.backoff.max.ms.
-  io::Task<Result<std::string>> token(io::Reactor& reactor);
-
- private:
   struct Error {
     std::string text;
     bool retriable = false;
   };
 
+  static Result<std::unique_ptr<TokenSource>> create(const SaslSettings& settings);
+  TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint);
+
+  // Retries an unavailable provider for sasl.login.retry.backoff.max.ms.
+  io::Task<Result<std::string, Error>> token(io::Reactor& reactor);
+
+ private:
   std::optional<std::string> cached(WallTime now);
   // On the worker.
   Result<std::string, Error> refresh(WallTime now);

@@ -58,6 +58,8 @@ Result<std::shared_ptr<const sasl::KeySet>> KeySource::fetch() const {
 bool KeySource::refresh_if_stale(Instant now) {
   std::unique_lock lock(mutex_);
   if (now < stale_at_) return false;
+  // An old failure says nothing about the provider, and keys may have been withdrawn since.
+  if (now > next_fetch_ && now - next_fetch_ > std::max(refresh_interval_, fetch_timeout_max)) backoff_ = {};
   const bool provider_works = backoff_ == Duration{};
   lock.unlock();
   refresh(now);

@@ -96,6 +96,7 @@ io::Task<Cluster::Dialled> Cluster::dial(link::Peers& peers, io::Address address
   }
   Reconnect& reconnect = reconnects_[key];
   reconnect.error = ClientError::of(dialled.error(), peers.failure_text());
+  if (dialled.error() == link::LinkError::unreachable) reconnect.error.detail = peers.failure_text();
   reconnect.not_before =
       reactor_->now() + exponential_backoff(options_.reconnect_backoff_min, options_.reconnect_backoff_max,
                                             ++reconnect.failures, reactor_->random());

@@ -154,6 +154,7 @@ Refusal Session::refusal(const admin::Error& error, std::string_view name) const
   if (error.message) return refused_by_broker(cause.code, *error.message);
   if (error.from_broker())
     return cause.detail.empty() ? refused_by_broker(cause.code) : refused_by_broker(cause.code, cause.detail);
+  if (!cause.detail.empty()) return refused_by_broker(api::ErrorCode::request_timed_out, cause.detail);
   if (error.is_unsupported()) {
     if (for_people_ && error.request == api::ApiKey::metadata)
       return terse(

@@ -11,7 +11,8 @@ constexpr std::size_t waiting_max = 50'000;
 constexpr std::size_t bytes_between_turns = 64 * 1024;
 
 Refusal refusal_by(const client::ClientError& error) {
-  return error.detail.empty() ? refused_by_broker(client::code_of(error)) : refused_by_broker(error.code, error.detail);
+  return error.detail.empty() ? refused_by_broker(client::code_of(error))
+                              : refused_by_broker(client::code_of(error), error.detail);
 }
 
 Refusal not_delivered(const client::DeliveryReport& report, const Outbox::Sent& sent, const std::string& topic,

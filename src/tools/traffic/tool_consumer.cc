@@ -51,6 +51,8 @@ Refusal consumer_refusal(const client::ConsumerError& error) {
   Refusal refusal;
   if (cause.origin == client::ClientError::Origin::broker) {
     refusal = cause.detail.empty() ? refused_by_broker(cause.code) : refused_by_broker(cause.code, cause.detail);
+  } else if (!cause.detail.empty()) {
+    refusal = refused_by_broker(api::ErrorCode::network_exception, cause.detail);
   } else if (cause.link == link::LinkError::malformed) {
     refusal = {"org.apache.kafka.common.KafkaException",
                "The server does not answer as Kafka does: is it a port for TLS, or another program's?"};

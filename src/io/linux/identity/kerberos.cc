@@ -71,6 +71,11 @@ struct GssCall {
                    (has_detail ? status_text(minor, GSS_C_MECH_CODE) : status_text(major, GSS_C_GSS_CODE)));
   }
 
+  bool kdc_unavailable() const {
+    const auto code = static_cast<krb5_error_code>(minor);
+    return code == KRB5_KDC_UNREACH || code == KRB5_REALM_CANT_RESOLVE || code == KRB5KDC_ERR_SVC_UNAVAILABLE;
+  }
+
   Result<void> status(OM_uint32 major) {
     if (const auto outcome = result(major); !outcome) return std::unexpected(outcome.error());
     return {};
@@ -110,8 +115,8 @@ Result<std::unique_ptr<KerberosContext>> KerberosContext::initiator(const Kerber
                                                                     std::string_view service) {
   std::unique_ptr<KerberosContext> context(new KerberosContext);
   context->initiates_ = true;
-  Result<void> ready = import_name(service, *gss().service_name, context->peer_name_);
-  if (ready) ready = context->acquire(login);
+  context->login_ = login;
+  const Result<void> ready = import_name(service, *gss().service_name, context->peer_name_);
   if (!ready) return std::unexpected(ready.error());
   return context;
 }
@@ -134,9 +139,11 @@ Result<void> KerberosContext::acquire(const KerberosLogin& login) {
   const gss_key_value_set_desc store{static_cast<OM_uint32>(sources.size()), sources.data()};
   gss_OID_set_desc mechanisms{1, *gss().mechanism};
   GssCall call;
-  return call.status(gss().gss_acquire_cred_from(&call.minor, own_name_, GSS_C_INDEFINITE, &mechanisms,
-                                                 initiates_ ? GSS_C_INITIATE : GSS_C_ACCEPT,
-                                                 sources.empty() ? nullptr : &store, &credential_, nullptr, nullptr));
+  const OM_uint32 major = gss().gss_acquire_cred_from(
+      &call.minor, own_name_, GSS_C_INDEFINITE, &mechanisms, initiates_ ? GSS_C_INITIATE : GSS_C_ACCEPT,
+      sources.empty() ? nullptr : &store, &credential_, nullptr, nullptr);
+  kdc_unavailable_ = call.kdc_unavailable();
+  return call.status(major);
 }
 
 Result<std::string> KerberosContext::step(std::string_view token) {
@@ -145,6 +152,9 @@ Result<std::string> KerberosContext::step(std::string_view token) {
   gss_buffer_desc input = borrow_buffer(token);
   OM_uint32 major = 0;
   if (initiates_) {
+    if (credential_ == nullptr) {
+      if (const auto acquired = acquire(login_); !acquired) return std::unexpected(acquired.error());
+    }
     major = gss().gss_init_sec_context(&call.minor, credential_, &context_, peer_name_, *gss().mechanism, flags, 0,
                                        GSS_C_NO_CHANNEL_BINDINGS, &input, nullptr, &call.output, nullptr, nullptr);
   } else {
@@ -153,6 +163,7 @@ Result<std::string> KerberosContext::step(std::string_view token) {
                                          &peer_name_, nullptr, &call.output, nullptr, nullptr, nullptr);
   }
   established_ = major == GSS_S_COMPLETE;
+  kdc_unavailable_ = call.kdc_unavailable();
   return call.result(major);
 }
 

@@ -37,6 +37,8 @@ class KerberosContext {
   // Takes the peer's token and returns the next one for it. Either may be empty.
   Result<std::string> step(std::string_view token);
   bool established() const { return established_; }
+  // True if step() failed because no KDC responded.
+  bool kdc_unavailable() const { return kdc_unavailable_; }
 
   // Once established. Messages are signed, not encrypted.
   Result<std::string> peer_name() const;
@@ -47,12 +49,14 @@ class KerberosContext {
   KerberosContext() = default;
   Result<void> acquire(const KerberosLogin& login);
 
+  KerberosLogin login_;  // of an initiator, whose first step acquires the credential
   gss_ctx_id_struct* context_ = nullptr;
   gss_cred_id_struct* credential_ = nullptr;
   gss_name_struct* own_name_ = nullptr;
   gss_name_struct* peer_name_ = nullptr;
   bool initiates_ = false;
   bool established_ = false;
+  bool kdc_unavailable_ = false;
 };
 
 }  // namespace highwater::io
