@@ -20,7 +20,7 @@ CLUSTER_SETTINGS = SETTINGS | {
     "transaction.state.log.min.isr": "1", "transaction.state.log.num.partitions": "1", "broker.session.timeout.ms": "120000"}
 TOPIC, GROUP, TRANSACTION = HIDDEN = "secret-topic", "secret-group", "secret-transaction"
 DENIED = {Kind.TOPIC: 29, Kind.GROUP: 30, Kind.CLUSTER: 31, Kind.TRANSACTIONAL_ID: 53}
-# These need no right. Delegation tokens need a login, and are tested with SASL.
+# These need no right. Delegation tokens need a login: their matrix is in tests/blackbox/token_rights_test.py.
 NOT_IN_MATRIX = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry",
                  "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"}
 
