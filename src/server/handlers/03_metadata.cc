@@ -69,13 +69,15 @@ class Answering {
   const std::vector<std::string>& to_create() const { return to_create_; }
 
   // After look(), once.
-  MetadataResponse answer() {
-    if (asks_amiss() != ErrorCode::none) return refused();
+  io::Task<MetadataResponse> answer() {
+    if (asks_amiss() != ErrorCode::none) co_return refused();
     for (Topic& topic : missing_) response_.topics.push_back(std::move(topic));
     add_brokers();
-    add_operations();
+    add_cluster_operations();
+    if (request_.include_topic_authorized_operations && api::metadata_has_topic_operations(context_.version()))
+      co_await add_topic_operations();
     if (pace_.turns_ended() > 0) context_.answer_length = AnswerLength::long_list;
-    return std::move(response_);
+    co_return std::move(response_);
   }
 
  private:
@@ -212,18 +214,21 @@ class Answering {
     response_.controller_id = cluster_.any_alive(context_.doors.reactor->random());
   }
 
-  void add_operations() {
+  void add_cluster_operations() {
     if (request_.include_cluster_authorized_operations && api::metadata_has_cluster_operations(context_.version())) {
       response_.cluster_authorized_operations =
           context_.allows(Operation::describe, Resource::cluster, cluster_resource)
               ? context_.authorized_operations(Resource::cluster, cluster_resource)
               : 0;
     }
-    if (request_.include_topic_authorized_operations && api::metadata_has_topic_operations(context_.version())) {
-      for (Topic& topic : response_.topics) {
-        if (topic.error_code == api::wire_code(ErrorCode::topic_authorization_failed) || !topic.name) continue;
-        topic.topic_authorized_operations = context_.authorized_operations(Resource::topic, topic.name->view());
-      }
+  }
+
+  io::Task<void> add_topic_operations() {
+    const std::size_t decisions = api::supported_operations(Resource::topic).size();
+    for (Topic& topic : response_.topics) {
+      if (topic.error_code == api::wire_code(ErrorCode::topic_authorization_failed) || !topic.name) continue;
+      topic.topic_authorized_operations = context_.authorized_operations(Resource::topic, topic.name->view());
+      if (pace_.ends_turn(decisions)) co_await pace_.next_turn();
     }
   }
 
@@ -255,12 +260,12 @@ io::Task<MetadataResponse> metadata_of(const MetadataRequest& request, RequestCo
   if (request.topics && request.topics->size() > named_topics_max) co_return too_many_topics();
   Answering first(request, context);
   co_await first.look();
-  if (first.to_create().empty()) co_return first.answer();
+  if (first.to_create().empty()) co_return co_await first.answer();
   co_await context.doors.topic_creation->ask_for(first.to_create(), context);
   context.image = context.doors.metadata->image();
   Answering second(request, context);
   co_await second.look();
-  co_return second.answer();
+  co_return co_await second.answer();
 }
 
 }  // namespace highwater::server

@@ -10,6 +10,7 @@
 #include "protocol/messages/describe_topic_partitions_response.h"
 #include "server/handlers/cluster_view.h"
 #include "server/handlers/handlers.h"
+#include "server/handlers/pace.h"
 
 namespace highwater::server {
 namespace {
@@ -28,24 +29,29 @@ class Page {
     left_ = std::max(std::min(most, request.response_partition_limit), 1);
   }
 
-  DescribeTopicPartitionsResponse answer() {
+  io::Task<DescribeTopicPartitionsResponse> answer() {
+    // The page size does not bound the work: hidden and unknown topics do not count toward it.
+    Pace pace(context_);
+    const std::size_t decisions = 1 + api::supported_operations(Resource::topic).size();
     const std::string_view from = request_.cursor ? request_.cursor->topic_name.view() : std::string_view();
     if (request_.topics.empty()) {
       for (auto at = context_.image->topic_names().lower_bound(from); at != std::default_sentinel; ++at) {
         if (!add(at->first)) break;
+        if (pace.ends_turn(decisions)) co_await pace.next_turn();
       }
-      return std::move(response_);
+      co_return std::move(response_);
     }
     std::set<std::string_view> names;
     for (const auto& topic : request_.topics) {
       if (topic.name.view() >= from) names.insert(topic.name.view());
     }
-    if (request_.cursor && !names.contains(from)) return refused(ErrorCode::invalid_request);
-    if (!request_.cursor && names.contains(std::string_view())) return refused(ErrorCode::unknown_server_error);
+    if (request_.cursor && !names.contains(from)) co_return refused(ErrorCode::invalid_request);
+    if (!request_.cursor && names.contains(std::string_view())) co_return refused(ErrorCode::unknown_server_error);
     for (const std::string_view name : names) {
       if (!add(name)) break;
+      if (pace.ends_turn(decisions)) co_await pace.next_turn();
     }
-    return std::move(response_);
+    co_return std::move(response_);
   }
 
   // Kafka fails such a request as a whole: every topic gets the error.
@@ -144,7 +150,7 @@ io::Task<DescribeTopicPartitionsResponse> describe_topic_partitions(const Descri
                                                                     RequestContext& context) {
   Page page(request, context);
   if (request.cursor && request.cursor->partition_index < 0) co_return page.refused(ErrorCode::invalid_request);
-  co_return page.answer();
+  co_return co_await page.answer();
 }
 
 }  // namespace highwater::server

@@ -113,6 +113,19 @@ TEST_CASE("many named topics are looked at over many turns, and more than a hund
   CHECK(refused.topics[0].error_code == code(ErrorCode::invalid_request));
 }
 
+TEST_CASE("the authorized operations of many topics are computed over several turns") {
+  Asking asking;
+  MetadataRequest request = asks_for_many(400);
+  request.include_topic_authorized_operations = true;
+  CHECK(asking.ask<MetadataResponse>(request, 12).topics.at(399).topic_authorized_operations > 0);
+  CHECK(asking.turns() >= 400 * 8 / 512);
+
+  DescribeTopicPartitionsRequest describe;
+  for (const auto& named : *request.topics) describe.topics.emplace_back().name = *named.name;
+  CHECK(asking.ask<DescribeTopicPartitionsResponse>(describe, 0).topics.size() == 400);
+  CHECK(asking.turns() >= 400 * 8 / 512);
+}
+
 TEST_CASE("topics are found by id from version 12 on, and ids are refused before") {
   Asking asking;
   MetadataRequest request;
