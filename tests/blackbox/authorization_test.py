@@ -69,6 +69,12 @@ class Authorization(NodeTest):
         self.assertEqual([(one["ErrorCode"], len(one["MatchingAcls"])) for one in results], [(0, 1), (42, 0), (0, 1)])
         self.assertEqual(acl_count(self.admin), 0)
 
+    def test_repeated_filters_cannot_multiply_a_long_acl_without_bound(self):
+        self.start(SETTINGS)
+        create_acls(self.admin, [READ.acl("h" * 32_000)])
+        self.assertEqual(errors(self.admin.call(DELETE_ACLS, 3, {"Filters": [ANY_ACL] * 1_100})), {42})
+        self.assertEqual(acl_count(self.admin), 1)
+
     def test_a_revoked_right_ends_the_data_of_a_session_and_of_a_waiting_fetch(self):
         self.secure()
         create_acls(self.admin, [READ.acl(CLIENT)])

@@ -13,6 +13,9 @@
 namespace highwater::controller {
 namespace {
 
+// Each filter lists its matches in full, so a short request can repeat one long ACL many times.
+constexpr std::size_t listed_acl_bytes_max = std::size_t{32} << 20;
+
 template <class Code>
 bool is_between(std::int8_t code, Code first, Code last) {
   return code >= std::to_underlying(first) && code <= std::to_underlying(last);
@@ -98,6 +101,7 @@ Decision<messages::DeleteAclsResponse> delete_acls(const metadata::MetadataImage
   std::set<Uuid> ids;
   std::size_t examined = 0;
   std::size_t listed = 0;
+  std::size_t listed_bytes = 0;
   for (const auto& requested : request.filters) {
     const access::AclFilter filter = access::filter_of(requested);
     auto& result = decision.answer.filter_results.emplace_back();
@@ -108,7 +112,7 @@ Decision<messages::DeleteAclsResponse> delete_acls(const metadata::MetadataImage
       continue;
     }
     for (access::AclCandidates candidates(image.acl_index(), filter); const auto* entry = candidates.next();) {
-      if (++examined > examined_acls_max || listed == listed_acls_max)
+      if (++examined > examined_acls_max || listed == listed_acls_max || listed_bytes > listed_acl_bytes_max)
         return rejected("The filters cover too many ACLs: send fewer or narrower filters.");
       if (!filter.matches(*entry->second)) continue;
       ids.insert(entry->first.id);
@@ -119,6 +123,7 @@ Decision<messages::DeleteAclsResponse> delete_acls(const metadata::MetadataImage
       match.error_message.reset();
       copy_acl(*entry->second, match);
       ++listed;
+      listed_bytes += entry->first.resource_name.size() + entry->first.principal.size() + entry->first.host.size();
     }
   }
   for (const Uuid& id : ids) {
