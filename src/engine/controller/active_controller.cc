@@ -27,7 +27,7 @@ class TickEvent final : public ControllerEvent {
     const Instant now = context.moment.now;
     for (const NodeId broker : changes_.lost) {
       const metadata::BrokerImage* known = controller.image().find_broker(broker);
-      if (known != nullptr) controller.on_connection_lost(broker, known->epoch, now);
+      if (known != nullptr) controller.on_connection_lost(broker, known->epoch, now, changes_.setup_times.at(broker));
     }
     for (const NodeId broker : changes_.reconnected) controller.on_contact(broker);
     metadata::Records records = controller.tick(now);

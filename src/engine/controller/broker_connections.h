@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "foundation/base/ids.h"
+#include "foundation/base/time.h"
 
 namespace highwater::engine {
 
@@ -22,13 +23,15 @@ class BrokerConnections {
 
   // A connection holds its handle until it closes.
   using Handle = std::shared_ptr<const void>;
-  Handle track(NodeId broker);
+  // `setup_time` runs from accepting the connection to the request that identified the broker.
+  Handle track(NodeId broker, Duration setup_time = {});
   // Reports the broker as lost unless it has a connection to this controller.
   void presume_lost(NodeId broker);
 
   struct Changes {
-    std::vector<NodeId> lost;         // have no connection left
-    std::vector<NodeId> reconnected;  // after they were reported as lost
+    std::vector<NodeId> lost;                // have no connection left
+    std::vector<NodeId> reconnected;         // after they were reported as lost
+    std::map<NodeId, Duration> setup_times;  // of each lost broker
   };
   Changes take_changes();
   bool has_changes() const { return !changed_.empty(); }
@@ -37,11 +40,15 @@ class BrokerConnections {
   // More than any cluster has brokers.
   static constexpr std::size_t reported_max = 10'000;
   struct Presence;
+  struct Connected {
+    std::uint32_t count = 0;  // never zero in open_
+    Duration setup_time;      // the shortest, because load and earlier requests only add to a measurement
+  };
   void leave(NodeId broker);
 
   Notifier& notifier_;
-  std::map<NodeId, std::uint32_t> open_;  // connection counts, never zero
-  std::set<NodeId> changed_;              // since take_changes()
+  std::map<NodeId, Connected> open_;
+  std::map<NodeId, Duration> changed_;  // since take_changes(), with their setup times
   std::set<NodeId> reported_lost_;
 };
 

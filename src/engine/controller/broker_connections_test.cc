@@ -35,6 +35,29 @@ TEST_CASE("a broker is lost when the last of its connections has closed, and tol
   CHECK(stage.connections.take_changes().lost.empty());
 }
 
+TEST_CASE("a loss reports the shortest setup time since the broker connected") {
+  Stage stage;
+  auto first = stage.connections.track(2, Duration::from_ms(900));
+  stage.connections.track(2, Duration::from_ms(100)).reset();
+  stage.connections.track(2, Duration::from_ms(500)).reset();
+  first.reset();
+  CHECK(stage.connections.take_changes().setup_times.at(2).ms() == 100);
+  auto again = stage.connections.track(2, Duration::from_ms(300));
+  stage.connections.take_changes();
+  again.reset();
+  CHECK(stage.connections.take_changes().setup_times.at(2).ms() == 300);
+}
+
+TEST_CASE("a broker that is presumed lost gets the setup time of the nearest other one") {
+  Stage stage;
+  stage.connections.presume_lost(1);
+  CHECK(stage.connections.take_changes().setup_times.at(1).ms() == 0);
+  const auto distant = stage.connections.track(2, Duration::from_ms(900));
+  const auto nearby = stage.connections.track(3, Duration::from_ms(100));
+  stage.connections.presume_lost(1);
+  CHECK(stage.connections.take_changes().setup_times.at(1).ms() == 100);
+}
+
 TEST_CASE("a lost broker is back with its next connection") {
   Stage stage;
   stage.connections.track(2).reset();

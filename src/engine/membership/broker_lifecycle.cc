@@ -62,6 +62,7 @@ struct BrokerLifecycle::State {
   io::Task<void> register_again();
   bool is_silent() const { return reactor.now() - last_heard >= times.session_timeout; }
   io::Task<void> heartbeats();
+  io::Task<void> watch_fencing();
 
   io::Reactor& reactor;
   ControllerChannel& channel;
@@ -168,6 +169,24 @@ io::Task<void> BrokerLifecycle::State::heartbeats() {
   }
 }
 
+// A heartbeat unfences a broker that the controller took for dead, so send one as soon as the metadata shows that.
+io::Task<void> BrokerLifecycle::State::watch_fencing() {
+  bool was_fenced = true;
+  while (target == Target::serve) {
+    const metadata::BrokerImage* own = images.image()->find_broker(identity.id);
+    const bool is_fenced = own == nullptr || own->epoch != epoch || own->fenced;
+    const bool newly_fenced = is_fenced && !was_fenced;
+    was_fenced = is_fenced;
+    if (newly_fenced) {
+      log.info("The controller has fenced this broker; asking to be unfenced");
+      co_await send_heartbeat();
+    } else {
+      auto applied = images.wait_applied(images.applied() + 1);
+      co_await std::move(applied);
+    }
+  }
+}
+
 BrokerLifecycle::BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times)
     : state_(std::make_unique<State>(std::move(deps), std::move(identity), times)) {}
 BrokerLifecycle::~BrokerLifecycle() = default;
@@ -239,6 +258,7 @@ io::Task<Result<void>> BrokerLifecycle::unfence() {
     co_await state.reactor.sleep_until(state.reactor.now() + backoff.next());
   }
   state.log.info("The broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
+  state.tasks.spawn(state.watch_fencing());
   co_return Result<void>{};
 }
 

@@ -42,7 +42,7 @@ void ImageDistributor::publish(const metadata::Publication& publication) {
 
 Offset ImageDistributor::applied() const { return progress_->lowest(); }
 
-io::Future<io::Done> ImageDistributor::wait_applied(Offset offset) {
+io::Future<io::Done> ImageDistributor::wait_applied(Offset offset) const {
   if (applied() >= offset) return io::Future<io::Done>::ready({});
   auto [promise, future] = cores_.reactor(0).make_future<io::Done>();
   progress_->waiters.emplace_back(offset, std::move(promise));

@@ -27,7 +27,7 @@ class ImageDistributor {
   // The lowest applied offset over all cores.
   Offset applied() const;
   // Completes when applied() reaches `offset`, or on release_waiters().
-  io::Future<io::Done> wait_applied(Offset offset);
+  io::Future<io::Done> wait_applied(Offset offset) const;
   void release_waiters();
 
  private:

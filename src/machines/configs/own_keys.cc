@@ -22,8 +22,9 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.login.timeout.ms", int32, "10000", "1..", low, read_only, built,
      "Time in which a new connection to a SASL listener must complete its login."},
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,
-     "Time after which a broker is fenced whose connections to the controller have all closed, as those of a dead "
-     "process do, unless it is heard of again. broker.session.timeout.ms holds for one that is only silent."},
+     "Minimum time that a broker has to reconnect before it is fenced, once all its connections to the controller "
+     "have closed. It gets longer if its handshakes were slow or other brokers disconnect too. "
+     "broker.session.timeout.ms is the maximum, and applies if a broker is only silent or all brokers disconnect."},
     {"highwater.max.decompressed.batch.bytes", int64, "2147483648", "1..", medium, read_only, built,
      "Largest size to which one compressed batch may unfold."},
     {"highwater.recovery.bytes", int64, "268435456", "1048576..", medium, read_only, built,

@@ -98,7 +98,8 @@ class Controller {
 
   // In upkeep.cc. The last connection of this life of the broker has closed: its process is most likely dead, and
   // tick() fences it unless something is heard of it within the grace time. May bring next_deadline() forward.
-  void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now);
+  // `setup_time` is how long the handshakes of its connections took.
+  void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time = {});
   // A sign of life that is no heartbeat, such as a fetch of the metadata log.
   void on_contact(NodeId broker);
   // What is due by itself: fences one broker, or elects leaders. Call again while records come. They are divisible.

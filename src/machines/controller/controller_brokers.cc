@@ -87,7 +87,7 @@ metadata::MetadataRecord change_of(const messages::BrokerRegistrationChangeRecor
 Controller::Controller(ControllerSettings settings)
     : settings_(std::move(settings)),
       image_(std::make_shared<const metadata::MetadataImage>()),
-      heartbeats_({settings_.session_timeout, settings_.lost_connection_grace}) {
+      heartbeats_({settings_.session_timeout, settings_.lost_connection_grace}, settings_.node) {
   take_broker_configs();
 }
 
@@ -97,7 +97,7 @@ void Controller::activate(metadata::ImageHandle image, Instant now) {
   image_ = std::move(image);
   take_broker_configs();
   // What it knew may stand on records that were never written: without room for them it stands on an older image.
-  heartbeats_ = BrokerHeartbeats({settings_.session_timeout, settings_.lost_connection_grace});
+  heartbeats_ = BrokerHeartbeats({settings_.session_timeout, settings_.lost_connection_grace}, settings_.node);
   for (const auto& [id, broker] : image_->brokers()) {
     heartbeats_.register_broker(
         id, broker.epoch, broker.fenced ? BrokerHeartbeats::Fencing::fenced : BrokerHeartbeats::Fencing::unfenced);

@@ -11,6 +11,12 @@ namespace {
 // A look that comes so much later than the deadline was not on time.
 constexpr Duration lateness_max = Duration::from_ms(100);
 constexpr Duration reprieve = Duration::from_ms(500);
+// The setup time covers at least one round trip. Reconnecting takes three, or six if the broker first asks another
+// controller for the leader.
+constexpr std::int64_t setups_per_reconnect = 8;
+constexpr Duration reconnect_time_max = Duration::from_seconds(4);
+// Brokers that disconnect together have more likely lost a proxy than died.
+constexpr Duration shared_outage_extension = Duration::from_seconds(2);
 
 }  // namespace
 
@@ -44,10 +50,45 @@ void BrokerHeartbeats::see(NodeId broker) {
   if (found != brokers_.end()) found->second.lost.reset();
 }
 
-void BrokerHeartbeats::lose_connection(NodeId broker, BrokerEpoch epoch, Instant now) {
+void BrokerHeartbeats::lose_connection(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time) {
   const auto found = brokers_.find(broker);
-  if (found != brokers_.end() && found->second.epoch == epoch && !found->second.lost.has_value()) {
-    found->second.lost = now;
+  if (found == brokers_.end() || found->second.epoch != epoch || found->second.lost.has_value()) return;
+  const Duration reconnect_time = std::min(setup_time * setups_per_reconnect, reconnect_time_max);
+  found->second.lost = Loss{now, std::max(patience_.lost_connection, reconnect_time), Outage::one_broker};
+  classify_losses(now);
+}
+
+BrokerHeartbeats::Outage BrokerHeartbeats::current_outage() const {
+  std::size_t disconnected = 0;
+  bool has_local = false;
+  bool has_remote = false;
+  for (const auto& [id, state] : brokers_) {
+    if (!state.is_serving()) continue;
+    if (state.lost.has_value()) {
+      ++disconnected;
+    } else if (id == local_) {
+      has_local = true;
+    } else {
+      has_remote = true;
+    }
+  }
+  if (disconnected <= 1 && (has_local || has_remote)) return Outage::one_broker;
+  return has_remote ? Outage::several_brokers : Outage::all_brokers;
+}
+
+// The first broker that reconnects must not get the others fenced: they keep the extended grace, and after an outage of
+// all brokers it starts only now.
+void BrokerHeartbeats::classify_losses(Instant now) {
+  const Outage outage = current_outage();
+  for (auto& [id, state] : brokers_) {
+    if (!state.is_serving() || !state.lost.has_value()) continue;
+    Loss& loss = *state.lost;
+    if (outage >= loss.outage) {
+      loss.outage = outage;
+    } else if (loss.outage == Outage::all_brokers) {
+      loss.outage = Outage::several_brokers;
+      loss.since = now;
+    }
   }
 }
 
@@ -59,7 +100,10 @@ void BrokerHeartbeats::end_session(NodeId broker) {
 Instant BrokerHeartbeats::deadline(const State& state) const {
   if (!state.heard.has_value()) return Instant::never();
   Instant over = *state.heard + patience_.session;
-  if (state.lost.has_value()) over = std::min(over, *state.lost + patience_.lost_connection);
+  if (state.lost.has_value() && state.lost->outage != Outage::all_brokers) {
+    const Duration extension = state.lost->outage == Outage::several_brokers ? shared_outage_extension : Duration{};
+    over = std::min(over, state.lost->since + state.lost->grace + extension);
+  }
   return state.reprieved_until.has_value() ? std::max(over, *state.reprieved_until) : over;
 }
 
@@ -128,6 +172,7 @@ Offset BrokerHeartbeats::lowest_active_offset() const {
 }
 
 std::optional<BrokerHeartbeats::Expired> BrokerHeartbeats::take_expired(Instant now) {
+  classify_losses(now);
   for (auto& [id, state] : brokers_) {
     const Instant over = deadline(state);
     if (over >= now) continue;

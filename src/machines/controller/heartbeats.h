@@ -42,7 +42,8 @@ class BrokerHeartbeats {
     Duration lost_connection = Duration::from_ms(250);  // highwater.lost.connection.grace.ms
   };
 
-  explicit BrokerHeartbeats(Patience patience) : patience_(patience) {}
+  // A broker with the id `local` runs in the controller's process and needs no connection.
+  BrokerHeartbeats(Patience patience, NodeId local) : patience_(patience), local_(local) {}
 
   void register_broker(NodeId broker, BrokerEpoch epoch, Fencing fencing);
   void remove(NodeId broker) { brokers_.erase(broker); }
@@ -54,8 +55,9 @@ class BrokerHeartbeats {
   // Whether somebody else may not take its id: no longer when its connections are closed or it was allowed to stop.
   bool has_session(NodeId broker, BrokerEpoch epoch, Instant now) const;
   // The last of the broker's connections has closed: most likely its process is dead. Any sign of life within the grace
-  // time, a heartbeat or another one, and nothing has happened.
-  void lose_connection(NodeId broker, BrokerEpoch epoch, Instant now);
+  // time, a heartbeat or another one, and nothing has happened. The grace grows with `setup_time`, which its
+  // handshakes took, and when other brokers are disconnected too (docs/decisions/0007).
+  void lose_connection(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time);
   void see(NodeId broker);
   void end_session(NodeId broker);
 
@@ -79,20 +81,31 @@ class BrokerHeartbeats {
   Instant next_deadline() const;
 
  private:
+  enum class Outage : std::uint8_t { one_broker, several_brokers, all_brokers };
+  struct Loss {
+    Instant since;
+    Duration grace;
+    Outage outage = Outage::one_broker;
+  };
   struct State {
+    bool is_serving() const { return fencing == Fencing::unfenced && heard.has_value(); }
+
     BrokerEpoch epoch = -1;
     std::optional<Instant> heard;
-    bool is_presumed = false;     // nothing was heard in truth
-    std::optional<Instant> lost;  // its connections are closed since then
+    bool is_presumed = false;  // nothing was heard in truth
+    std::optional<Loss> lost;  // its connections are closed
     std::optional<Instant> reprieved_until;
     Fencing fencing = Fencing::fenced;
     Offset metadata_offset = no_offset;
     Offset leaving_offset = no_offset;
   };
+  Outage current_outage() const;
+  void classify_losses(Instant now);
   Offset lowest_active_offset() const;
   Instant deadline(const State& state) const;
 
   Patience patience_;
+  NodeId local_;
   std::map<NodeId, State> brokers_;
 };
 

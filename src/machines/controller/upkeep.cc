@@ -15,8 +15,8 @@ constexpr std::size_t few_partitions = 128;
 
 }  // namespace
 
-void Controller::on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now) {
-  heartbeats_.lose_connection(broker, epoch, now);
+void Controller::on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time) {
+  heartbeats_.lose_connection(broker, epoch, now, setup_time);
 }
 
 void Controller::on_contact(NodeId broker) { heartbeats_.see(broker); }

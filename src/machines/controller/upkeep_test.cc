@@ -19,7 +19,21 @@ struct Cluster : World {
     apply(controller.tick(now));
     return !last.empty();
   }
-  void lose(NodeId id) { controller.on_connection_lost(id, image->find_broker(id)->epoch, now); }
+  void lose(NodeId id, std::int64_t setup_ms = 0) {
+    controller.on_connection_lost(id, image->find_broker(id)->epoch, now, Duration::from_ms(setup_ms));
+  }
+  // The time until the controller fences the broker. The controller's own broker keeps sending heartbeats.
+  std::int64_t ms_until_fenced(NodeId id) {
+    const Instant start = now;
+    while (!is_fenced(id)) {
+      pass_ms(1);
+      REQUIRE(now - start < Duration::from_seconds(10));
+      if ((now - start).ms() % 1'000 == 0 && !is_fenced(1)) beat(1, Wish::serve);
+      while (tick()) {
+      }
+    }
+    return (now - start).ms() - 1;
+  }
   bool is_fenced(NodeId id) const { return image->find_broker(id)->fenced; }
   NodeId leader() const { return partition("t").leader; }
   void configure(std::string_view topic, std::string_view key, std::string_view value) {
@@ -62,6 +76,59 @@ TEST_CASE("a broker that is heard of again within the grace time has lost nothin
   CHECK(!world.tick());
   CHECK(!world.is_fenced(2));
   CHECK(!world.is_fenced(3));
+}
+
+TEST_CASE("the grace grows with the connection setup time, within bounds") {
+  const auto grace_for = [](std::int64_t setup_ms) {
+    Cluster cluster;
+    cluster.lose(2, setup_ms);
+    return cluster.ms_until_fenced(2);
+  };
+  CHECK(grace_for(30) == 250);
+  CHECK(grace_for(100) == 800);
+  CHECK(grace_for(60'000) == 4'000);
+}
+
+TEST_CASE("brokers that disconnect together get a longer grace") {
+  Cluster world;
+  world.join(4);
+  world.lose(2);
+  world.pass_ms(100);
+  world.lose(3);
+  SUBCASE("both are dead") {}
+  SUBCASE("one reconnects") { world.controller.on_contact(3); }
+  CHECK(world.ms_until_fenced(2) == 2'150);
+}
+
+TEST_CASE("brokers keep their sessions when all of them disconnect") {
+  Cluster world;
+  SUBCASE("combined controller") {}
+  SUBCASE("no local broker") { world.beat(1, World::Wish::stay_fenced); }
+  SUBCASE("the only broker") {
+    for (const NodeId id : {1, 3}) world.beat(id, World::Wish::stay_fenced);
+  }
+  world.lose(2);
+  world.lose(3);
+  CHECK(world.ms_until_fenced(2) == 9'000);
+}
+
+TEST_CASE("after all brokers disconnected, the grace starts when the first one reconnects") {
+  Cluster world;
+  world.lose(2);
+  world.lose(3);
+  world.pass_ms(4'000);
+  world.controller.on_contact(3);
+  CHECK(!world.tick());
+  CHECK(world.ms_until_fenced(2) == 2'250);
+  CHECK(!world.is_fenced(3));
+}
+
+TEST_CASE("a broker that is already fenced does not delay the next failover") {
+  Cluster world;
+  for (const NodeId id : {2, 3}) {
+    world.lose(id);
+    CHECK(world.ms_until_fenced(id) == 250);
+  }
 }
 
 TEST_CASE("the end of a former life's connection says nothing of the present one") {

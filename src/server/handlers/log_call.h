@@ -15,7 +15,8 @@ inline engine::RaftService::Caller log_caller(const RequestContext& context) {
 
 // The controller hears from now on when this connection of the broker closes.
 inline void note_broker(RequestContext& context, NodeId broker) {
-  if (!context.peer.badge) context.peer.badge = context.doors.broker_connections->track(broker);
+  if (context.peer.badge) return;
+  context.peer.badge = context.doors.broker_connections->track(broker, context.received - context.peer.since);
 }
 
 }  // namespace highwater::server
