@@ -1,0 +1,79 @@
+"""A proxy in front of the controller drops the connections of live brokers."""
+
+import glob
+import re
+import subprocess
+import unittest
+
+from harness import BINARY, NodeTest
+from kafka_wire import Connection
+from quorums import BOTH, Quorum
+from relay import Relay
+from waiting import PATIENCE, until
+
+# No session expires and no regular heartbeat is sent during a test, however busy the machine is.
+SETTINGS = {"broker.session.timeout.ms": "3600000", "broker.heartbeat.interval.ms": "1200000"}
+FENCED, UNFENCED = 1, -1
+
+
+class DroppedConnections(NodeTest):
+    def start(self, controller_roles: str, remote_brokers: int, round_trip: float) -> None:
+        roles = {1: controller_roles, **dict.fromkeys(range(2, 2 + remote_brokers), "broker")}
+        self.quorum = self.enterContext(Quorum(self.folder, BINARY, None, dict.fromkeys(roles, "highwater"), roles, settings=SETTINGS))
+        self.relay = Relay(self.quorum.members[1].controller_port, round_trip)
+        self.addCleanup(self.relay.close)
+        address = f"127.0.0.1:{self.relay.port}"
+        for member in self.quorum.members.values():
+            advertised = [f"PLAINTEXT://{member.bootstrap}"] * member.is_broker + [f"CONTROLLER://{address}"] * member.is_controller
+            with open(member.config, "a", encoding="utf-8") as file:
+                file.write(f"controller.quorum.voters=1@{address}\nadvertised.listeners={','.join(advertised)}\n")
+        self.quorum.start()
+        self.wait_for_metadata("before")
+
+    def wait_for_metadata(self, topic: str) -> None:
+        """Returns when every broker has fetched a new record from the controller."""
+        first = self.quorum.brokers()[0]
+        with Connection(first.port) as client:
+            until(PATIENCE, "the topic's creation", lambda: client.create_topic(topic, 1) == 0 or self.has_fenced())
+        for member in self.quorum.brokers():
+            with Connection(member.port) as client:
+                until(PATIENCE, "the topic's metadata", lambda: client.metadata([topic], create=False)[1][topic][0] == 0 or self.has_fenced())
+
+    def fencing_changes(self, broker: int) -> list[int]:
+        files = ",".join(sorted(glob.glob(f"{self.quorum.members[1].metadata}/*.log")))
+        dump = subprocess.run([BINARY, "dump-log", "--cluster-metadata-decoder", "--files", files], capture_output=True, text=True, timeout=PATIENCE)
+        return [int(change) for change in re.findall(rf'"brokerId":{broker},"brokerEpoch":\d+,"fenced":(-?1)', dump.stdout)]
+
+    def has_fenced(self) -> bool:
+        return any(FENCED in self.fencing_changes(member.number) for member in self.quorum.brokers())
+
+    def check_that_a_drop_fences_nobody(self) -> None:
+        self.relay.drop()
+        self.wait_for_metadata("after")
+        for member in self.quorum.brokers():
+            self.assertEqual(self.fencing_changes(member.number), [UNFENCED], f"broker {member.number}")
+
+    def test_all_brokers(self) -> None:
+        self.start("controller", remote_brokers=3, round_trip=0.1)
+        self.check_that_a_drop_fences_nobody()
+
+    def test_all_remote_brokers_of_a_combined_controller(self) -> None:
+        self.start(BOTH, remote_brokers=2, round_trip=0.1)
+        self.check_that_a_drop_fences_nobody()
+
+    def test_one_distant_broker(self) -> None:
+        # The grace leaves five round trips to spare, which must be enough for a busy machine.
+        self.start(BOTH, remote_brokers=1, round_trip=0.4)
+        self.check_that_a_drop_fences_nobody()
+
+    def test_a_fenced_broker_does_not_wait_for_its_next_heartbeat(self) -> None:
+        self.start(BOTH, remote_brokers=1, round_trip=0)
+        self.relay.refusing = True
+        self.relay.drop()
+        until(PATIENCE, "the broker being fenced", self.has_fenced)
+        self.relay.refusing = False
+        until(PATIENCE, "the broker being unfenced", lambda: self.fencing_changes(2) == [UNFENCED, FENCED, UNFENCED])
+
+
+if __name__ == "__main__":
+    unittest.main()
