@@ -15,7 +15,7 @@ from kafka_wire import crc32c, string, varint
 from servers import free_ports
 from waiting import PATIENCE, until
 
-LIST_OFFSETS, OFFSET_COMMIT, FIND_COORDINATOR, LIST_GROUPS, INIT_PRODUCER_ID = 2, 8, 10, 16, 22
+LIST_OFFSETS, OFFSET_COMMIT, LIST_GROUPS, INIT_PRODUCER_ID = 2, 8, 16, 22
 
 
 def sealed(batch):
@@ -37,19 +37,18 @@ class OperatorCases(NodeTest):
 
     def test_the_first_request_to_a_new_coordinator_succeeds(self):
         node = self.dev("--override", "highwater.cores=2")
+        speaker = self.speaker(node)
+        speaker.call(LIST_GROUPS, 5, {})  # loads the schemas, which takes longer than the node's work
+        commit = {"GroupId": "c", "GenerationIdOrMemberEpoch": -1,
+                  "Topics": [{"Name": "t", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1}]}]}
+        init = {"TransactionalId": "c", "TransactionTimeoutMs": 1000, "ProducerId": -1, "ProducerEpoch": -1}
+        # Another client has just caused the topic to be created. "c" hashes to partition 99, which opens last.
         with node.connect() as client:
             self.assertEqual(client.create_topic("t", 1), 0)
-        speaker = self.speaker(node)
-        # "c" hashes to partition 49, which opens last. Pipelining leaves the node no time between the two requests.
-        speaker.send(FIND_COORDINATOR, 4, {"KeyType": 0, "CoordinatorKeys": ["c"]})
-        speaker.send(OFFSET_COMMIT, 8, {"GroupId": "c", "GenerationIdOrMemberEpoch": -1,
-                                        "Topics": [{"Name": "t", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1}]}]})
-        self.assertEqual(speaker.receive(FIND_COORDINATOR, 4)["Coordinators"][0]["ErrorCode"], 0)
-        self.assertEqual(speaker.receive(OFFSET_COMMIT, 8)["Topics"][0]["Partitions"][0]["ErrorCode"], 0)
-        speaker.send(FIND_COORDINATOR, 4, {"KeyType": 1, "CoordinatorKeys": ["c"]})
-        speaker.send(INIT_PRODUCER_ID, 4, {"TransactionalId": "c", "TransactionTimeoutMs": 1000, "ProducerId": -1, "ProducerEpoch": -1})
-        self.assertEqual(speaker.receive(FIND_COORDINATOR, 4)["Coordinators"][0]["ErrorCode"], 0)
-        self.assertEqual(speaker.receive(INIT_PRODUCER_ID, 4)["ErrorCode"], 0)
+            self.assertEqual(client.create_topic("__consumer_offsets", 100), 0)
+            self.assertEqual(speaker.call(OFFSET_COMMIT, 8, commit)["Topics"][0]["Partitions"][0]["ErrorCode"], 0)
+            self.assertEqual(client.create_topic("__transaction_state", 100), 0)
+            self.assertEqual(speaker.call(INIT_PRODUCER_ID, 4, init)["ErrorCode"], 0)
 
     def test_the_first_requests_to_a_new_topic_succeed(self):
         node = self.dev()
