@@ -16,6 +16,19 @@ HostedPartition* HostedPartitions::find(const TopicPartition& id) {
   return found == by_id_.end() ? nullptr : found->second;
 }
 
+HostedPartition* HostedPartitions::find_new(const TopicPartition& id) {
+  HostedPartition* const hosted = find(id);
+  return hosted != nullptr && hosted->is_being_created() && !stopping_ ? hosted : nullptr;
+}
+
+io::Task<void> HostedPartitions::wait_until_created(io::Reactor& reactor, TopicPartition id) {
+  HostedPartition* const hosted = find_new(id);
+  if (hosted == nullptr) co_return;
+  auto [promise, future] = reactor.make_future<io::Done>();
+  hosted->waiters.push_back(std::move(promise));
+  co_await std::move(future);
+}
+
 std::unique_ptr<Partition> HostedPartitions::extract(const TopicPartition& id) {
   by_id_.erase(id);
   const auto found = all_.find(id);

@@ -71,6 +71,9 @@ class HostedPartitions {
   HostedPartition& at(const TopicPartition& id) { return all_.at(id); }
   // Returns the entry in any state, or null.
   HostedPartition* find(const TopicPartition& id);
+  // Returns the entry if its log is being created, else null. A client may learn of a new topic before that is done.
+  HostedPartition* find_new(const TopicPartition& id);
+  io::Task<void> wait_until_created(io::Reactor& reactor, TopicPartition id);
   // Erases the entry.
   std::unique_ptr<Partition> extract(const TopicPartition& id);
   Map& all() { return all_; }

@@ -43,31 +43,18 @@ AppendProcessor::AppendProcessor(io::Reactor& reactor, HostedPartitions& partiti
 
 void AppendProcessor::append(std::vector<AppendPart> parts, AppendOptions options,
                              Reply<std::vector<AppendOutcome>> reply) {
-  const bool is_early =
-      std::ranges::any_of(parts, [&](const AppendPart& part) { return find_new(part.partition) != nullptr; });
+  const bool is_early = std::ranges::any_of(
+      parts, [&](const AppendPart& part) { return partitions_.find_new(part.partition) != nullptr; });
   if (is_early) return tasks_.spawn(append_when_created(std::move(parts), options, std::move(reply)));
   append_now(std::move(parts), options, std::move(reply));
-}
-
-HostedPartition* AppendProcessor::find_new(const TopicPartition& partition) const {
-  HostedPartition* const hosted = partitions_.find(partition);
-  return hosted != nullptr && hosted->is_being_created() && !partitions_.is_stopping() ? hosted : nullptr;
 }
 
 // A client may learn of a new topic before its log exists. Rejecting the first batch could reorder it behind later
 // ones.
 io::Task<void> AppendProcessor::append_when_created(std::vector<AppendPart> parts, AppendOptions options,
                                                     AppendReply reply) {
-  for (const AppendPart& part : parts) co_await wait_until_created(part.partition);
+  for (const AppendPart& part : parts) co_await partitions_.wait_until_created(reactor_, part.partition);
   append_now(std::move(parts), options, std::move(reply));
-}
-
-io::Task<void> AppendProcessor::wait_until_created(TopicPartition partition) {
-  HostedPartition* const hosted = find_new(partition);
-  if (hosted == nullptr) co_return;
-  auto [promise, future] = reactor_.make_future<io::Done>();
-  hosted->waiters.push_back(std::move(promise));
-  co_await std::move(future);
 }
 
 void AppendProcessor::begin_transactions(std::vector<TransactionQuery> queries,
@@ -79,7 +66,7 @@ io::Task<void> AppendProcessor::begin_all(std::vector<TransactionQuery> queries,
                                           Reply<std::vector<TransactionResult>> reply) {
   std::vector<TransactionResult> results(queries.size());
   for (std::size_t i = 0; i < queries.size(); ++i) {
-    co_await wait_until_created(queries[i].partition);
+    co_await partitions_.wait_until_created(reactor_, queries[i].partition);
     const auto serving = partitions_.serving(queries[i].partition);
     if (serving.has_value()) {
       results[i] = (*serving)->partition->begin_transaction(queries[i]);

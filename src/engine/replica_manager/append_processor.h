@@ -28,9 +28,6 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
 
  private:
   using AppendReply = Reply<std::vector<AppendOutcome>>;
-  // Returns the partition if its log is being created, else null.
-  HostedPartition* find_new(const TopicPartition& partition) const;
-  io::Task<void> wait_until_created(TopicPartition partition);
   io::Task<void> begin_all(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionResult>> reply);
   io::Task<void> append_when_created(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);
   void append_now(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);

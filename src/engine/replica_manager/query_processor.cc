@@ -24,6 +24,7 @@ io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolat
                                         Reply<std::vector<OffsetResult>> reply) {
   std::vector<OffsetResult> results(queries.size());
   for (std::size_t i = 0; i < queries.size(); ++i) {
+    co_await partitions_.wait_until_created(reactor_, queries[i].partition);
     const auto serving = partitions_.serving(queries[i].partition);
     if (!serving.has_value()) {
       results[i].error = serving.error();

@@ -1,6 +1,6 @@
 // The files of one log: segments in Kafka's format with their indexes, the leader epoch checkpoint, producer snapshots.
 // Executes what machines/log decides. One per log, on the log's core; used by engine/partition for partitions and by
-// engine/quorum for the metadata log.
+// engine/metadata_log for the metadata log.
 //
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► fdatasync ─► durable_end
 //
