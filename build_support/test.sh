@@ -9,7 +9,7 @@ targets=(all flood)
 selection=()
 
 if [ -n "${1:-}" ]; then
-  build_support/build.sh release generated > /dev/null
+  build_support/build.sh release generated
   known=$(ctest --test-dir build/release -N | sed -n 's/^ *Test *#[0-9]*: //p')
   name=${1%/}
   name=${name#src/}

@@ -145,4 +145,4 @@ if(NOT HIGHWATER_SANITIZE)
 endif()
 
 highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
-  node/config tools/frame)
+  foundation/regex machines/sasl io/tls node/config tools/frame)

@@ -76,12 +76,15 @@ class OperatorCases(NodeTest):
             until(PATIENCE, "a leader again", lambda: placement_of(cluster, "solo").leader == 3)
             until(PATIENCE, "a warning", lambda: "Unclean leader election for solo-0" in cluster.nodes[CONTROLLER].process.output)
 
-    def test_one_dev_node_is_refused_on_the_data_of_three(self):
+    def test_dev_starts_all_nodes_of_a_stored_cluster(self):
         port = str(free_ports(6))
         cluster = self.begin("dev", "--data", self.data, "--port", port, "--nodes", "3")
         cluster.wait_for("Highwater is ready")
         cluster.stop()
-        self.refused(run("dev", "--data", self.data, "--port", port), 1, "--nodes 3")
+        cluster = self.begin("dev", "--data", self.data, "--port", port)
+        cluster.wait_for("Highwater is ready: 3 nodes")
+        self.assertIn("starting with --nodes 3", cluster.output)
+        cluster.stop()
 
     def test_the_service_does_not_format_a_directory_that_it_used_before(self):
         config = self.config(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@127.0.0.1:9093")

@@ -125,7 +125,6 @@ def main():
     with tempfile.TemporaryDirectory(prefix="highwater-hostile-") as folder:
         node = Highwater(arguments.binary, folder, {
             "highwater.request.read.timeout.ms": str(int(Target.read_timeout * 1000)),
-            "highwater.cores": "1",
             "log.cleaner.enable": "false",
             **groups.SETTINGS,
         })

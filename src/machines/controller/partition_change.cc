@@ -35,7 +35,9 @@ struct Change {
   messages::PartitionChangeRecord record;
 
   bool accepts(NodeId node) const {
-    if (partition.leader != no_node || !moved.has_value() || moved->broker != node)
+    // Other replicas would truncate to an empty leader's log, so that takes the operator's consent.
+    const bool may_be_empty = replicas.size() == 1 || rules.election == ElectionRule::unclean;
+    if (!may_be_empty || partition.leader != no_node || !moved.has_value() || moved->broker != node)
       return electorate.accepts(node, partition);
     // A broker with a new disk could not lead while its replica was recorded in the old directory. Now it can.
     PartitionImage after = partition;

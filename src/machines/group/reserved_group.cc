@@ -21,7 +21,6 @@
 namespace highwater::group {
 namespace {
 
-// Record types, in the order in which Apache requires their tombstones.
 constexpr std::array share_records{messages::ShareGroupCurrentMemberAssignmentKey::message_key,
                                    messages::ShareGroupTargetAssignmentMemberKey::message_key,
                                    messages::ShareGroupTargetAssignmentMetadataKey::message_key,
@@ -77,10 +76,21 @@ ErrorCode ReservedGroup::check_delete() const {
   return type_ == Type::share ? ErrorCode::unsupported_version : ErrorCode::none;
 }
 
+// Only streams groups are deleted. Apache expects every tombstone in this order, even of a record that was never
+// written.
 void ReservedGroup::add_tombstones(std::vector<coordination::StateRecord>& records) const {
-  for (const std::int16_t type : type_ == Type::share ? share_records : streams_records)
-    for (const std::vector<std::uint8_t>& key : keys_)
-      if (record_type(key) == type) records.push_back({key, std::nullopt});
+  using namespace messages;
+  std::set<std::string> members;
+  for (const std::vector<std::uint8_t>& bytes : keys_)  // all per-member keys have the same fields
+    if (StreamsGroupMemberMetadataKey key; decode_key(bytes, key)) members.insert(key.member_id.str());
+  for (const std::string& member : members) {
+    records.push_back(tombstone(StreamsGroupCurrentMemberAssignmentKey{id(), member}));
+    records.push_back(tombstone(StreamsGroupTargetAssignmentMemberKey{id(), member}));
+  }
+  records.push_back(tombstone(StreamsGroupTargetAssignmentMetadataKey{id()}));
+  for (const std::string& member : members) records.push_back(tombstone(StreamsGroupMemberMetadataKey{id(), member}));
+  records.push_back(tombstone(StreamsGroupMetadataKey{id()}));
+  records.push_back(tombstone(StreamsGroupTopologyKey{id()}));
 }
 
 }  // namespace highwater::group

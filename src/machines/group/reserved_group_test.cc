@@ -48,8 +48,9 @@ TEST_CASE("a share group refuses classic members, commits and deletion") {
 }
 
 TEST_CASE("a streams group becomes a classic group after its tombstones, and keeps its offsets") {
-  std::vector<StateRecord> log;
-  for (const std::uint8_t type : std::vector<std::uint8_t>{17, 19, 20, 21, 22, 23}) log.push_back(foreign_record(type));
+  // Still in its initial rebalance delay: a member "m", but no assignment records.
+  std::vector<StateRecord> log{foreign_record(streams_metadata), foreign_record(19)};
+  log.back().key.insert(log.back().key.end(), {0, 1, 'm'});
   const auto node = test::Node::loaded(log);
   REQUIRE(node->commit({.offset = 7}) == ErrorCode::none);
   node->join("g");

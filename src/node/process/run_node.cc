@@ -259,11 +259,11 @@ ExitStatus load_and_run(const ConfigSources& sources, const LogOptions& log, con
 
 ExitStatus run_dev(const DevOptions& options) {
   if (const int stored = nodes_of_stored_quorum(options); options.nodes < 3 && stored >= 3) {
-    fmt::print(
-        stderr,
-        "highwater: {0} belongs to a cluster of {1} nodes: start it with --nodes {1}, or choose another --data\n",
-        options.data, stored);
-    return ExitStatus::error;
+    fmt::print(stderr, "highwater: {0} belongs to a cluster of {1} nodes: starting with --nodes {1}\n", options.data,
+               stored);
+    DevOptions all = options;
+    all.nodes = stored;
+    return run_dev(all);
   }
   const Result<DevSecurity> created = options.secure ? DevSecurity::create(options) : DevSecurity();
   if (!created) {
