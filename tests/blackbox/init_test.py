@@ -42,6 +42,11 @@ class Init(NodeTest):
         self.assertEqual(done.returncode, 78, done.stdout)
         self.assertIn("everybody", done.stdout + done.stderr)
 
+    def test_tiered_storage_is_refused(self):
+        done = run("init", "--from", self.config(remote_log_storage_system_enable="true"))
+        self.assertEqual(done.returncode, 78, done.stdout)
+        self.assertTrue(self.line(done, "remote.log.storage.system.enable=true").startswith("refused "))
+
     def test_zookeeper_keys_are_refused(self):
         done = run("init", "--from", self.config(process_roles=None, zookeeper_connect="localhost:2181"))
         self.assertEqual(done.returncode, 78, done.stdout)

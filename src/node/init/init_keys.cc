@@ -5,6 +5,7 @@
 #include "machines/configs/authorizer_settings.h"
 #include "machines/configs/broker_rules.h"
 #include "machines/configs/config_table.h"
+#include "machines/configs/values.h"
 #include "machines/configs/waiting.h"
 #include "node/config/load.h"
 #include "node/config/slips.h"
@@ -39,6 +40,8 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
     return {name, shown, KeyFate::refused, key->sensitive() ? "not a value of this key" : checked.error().text};
   if (auto checked = configs::check_class(name, configs::trim(value)); !checked)
     return {name, shown, KeyFate::refused, checked.error().text};
+  if (name == "remote.log.storage.system.enable" && configs::parse_boolean(value).value_or(false))
+    return {name, shown, KeyFate::refused, "this version has no tiered storage"};
   switch (key->support) {
     case configs::Support::built:
       if (name.starts_with("share.coordinator."))
