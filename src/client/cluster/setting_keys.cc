@@ -69,7 +69,7 @@ constexpr SettingKey setting_keys[] = {
     {"max.poll.records"},
     {"max.request.size"},
     {"metadata.max.age.ms"},
-    {"metadata.max.idle.ms", "the metadata of idle topics is kept"},
+    {"metadata.max.idle.ms"},
     {"metadata.recovery.rebootstrap.trigger.ms"},
     {"metadata.recovery.strategy"},
     {"metric.reporters", no_metrics},

@@ -81,6 +81,7 @@ class ScriptedCluster {
 
   std::vector<NodeId> leaders = {1, 1, 1};
   std::int16_t api_versions_highest = 4;
+  messages::ApiVersionsResponse features;  // the API keys are added from the handlers
   // A handler sets these for its own response.
   bool drop_response = false;
   Duration mute;
@@ -154,7 +155,7 @@ class ScriptedCluster {
     wire::Writer writer;
     writer.i32(0);
     encode(writer, messages::ResponseHeader{header.correlation_id}, api::response_header_version(key, version));
-    messages::ApiVersionsResponse versions;
+    messages::ApiVersionsResponse versions = features;
     if (key != api::ApiKey::api_versions) {
       handlers_.at(header.request_api_key).handle(reader, writer, version);
     } else if (version > api_versions_highest) {

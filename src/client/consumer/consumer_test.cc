@@ -334,6 +334,58 @@ TEST_CASE("a preferred read replica that the cached metadata lacks is looked up"
   CHECK(test.read() == "k");
 }
 
+TEST_CASE("a follower's errors are retried with backoff and keep the position") {
+  OnePartition test({});
+  test.read();
+  test.replica = 3;
+  int failures = 0;
+  test.broker.on<messages::FetchRequest>([&](const auto&) {
+    messages::FetchResponse::PartitionData data{.preferred_read_replica = 3};
+    if (test.broker.last_host != "broker") {
+      ++failures;
+      data = {.error_code = api::wire_code(ErrorCode::offset_out_of_range)};
+    }
+    return messages::FetchResponse{.responses = {{.topic = "t", .partitions = {data}}}};
+  });
+  test.read();
+  CHECK((failures > 1 && failures <= 120));
+  CHECK_FALSE(test.error.has_value());
+  CHECK(test.committed.offset == 10);
+}
+
+TEST_CASE("a position whose epoch the leader does not know follows the reset policy") {
+  for (const bool resets : {false, true}) {
+    OnePartition test(Properties{{"auto.offset.reset", resets ? "earliest" : "none"}});
+    test.committed = {5, 2};
+    test.broker.on<messages::OffsetForLeaderEpochRequest>([](const auto&) {
+      return messages::OffsetForLeaderEpochResponse{
+          .topics = {{.topic = "t", .partitions = {{.end_offset = no_offset}}}}};
+    });
+    CHECK(test.read() == Values(resets ? "abcdefghij" : ""));
+    CHECK(test.error.has_value() != resets);
+  }
+}
+
+TEST_CASE("without a fetch session the partitions take turns at the front of the request") {
+  ScriptedCluster broker({});
+  std::vector<int> served;
+  broker.on<messages::FetchRequest>(
+      [&](const messages::FetchRequest& request) {
+        const auto& first = request.topics.at(0).partitions.at(0);
+        served.push_back(first.partition);
+        auto batch = records::single_record_batch({}, {});
+        records::set_base_offset(batch, first.fetch_offset);
+        messages::FetchResponse::PartitionData data{.partition_index = first.partition};
+        data.records = wire::Records(Slice::copy_of(batch));
+        return messages::FetchResponse{.responses = {{.topic = "t", .partitions = {data}}}};
+      },
+      12);
+  Fetcher fetcher(broker.cluster(), {});
+  for (int index = 0; index < 3; ++index) fetcher.assign("t", index, 0);
+  for (int round = 0; round < 6; ++round) broker.wait(fetcher.poll());
+  CHECK(served == std::vector{0, 1, 2, 0, 1, 2});
+}
+
 TEST_CASE("leaving succeeds if the coordinator has already removed the member") {
   for (const ErrorCode code : {ErrorCode::unknown_member_id, ErrorCode::fenced_instance_id}) {
     OnePartition test({});

@@ -87,6 +87,7 @@ class Fetcher {
     Offset requested_offset = no_offset;
     Epoch requested_epoch = no_epoch;
     NodeId requested_from = no_node;
+    std::uint64_t last_served = 0;  // served_ when it last returned records
     bool paused = false;
     NodeId replica = no_node;  // the preferred read replica
     Instant replica_until;
@@ -136,6 +137,7 @@ class Fetcher {
   std::map<NodeId, Session> sessions_;
   FetchResult results_;
   std::set<NodeId> fetching_;
+  std::uint64_t served_ = 0;
   bool metadata_wanted_ = false;
   // When the next lookup may start; never while one is running.
   Instant next_refresh_;

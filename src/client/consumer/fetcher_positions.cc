@@ -129,7 +129,15 @@ io::Task<void> Fetcher::validate_positions(NodeId node, GroupPartitions partitio
         continue;
       }
       PartitionState& state = assigned_.at(partition);
-      if (end.end_offset >= 0 && end.end_offset < state.position.offset) {
+      if (end.end_offset < 0 || end.leader_epoch == no_epoch) {
+        // The leader does not know the epoch, so the logs diverge at an unknown offset.
+        const bool resets = options_.reset != FetchOptions::Reset::none;
+        report({resets ? FetchProblem::Kind::reset : FetchProblem::Kind::failed, partition,
+                ClientError::of(api::ErrorCode::offset_out_of_range), state.position.offset});
+        if (resets) state.position = {};
+        continue;
+      }
+      if (end.end_offset < state.position.offset) {
         report({FetchProblem::Kind::truncated, partition, ClientError::of(api::ErrorCode::offset_out_of_range),
                 end.end_offset});
         if (options_.reset == FetchOptions::Reset::none) continue;

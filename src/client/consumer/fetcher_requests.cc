@@ -1,5 +1,6 @@
 // One fetch from one broker, within a session that lasts as long as its connection.
 #include <algorithm>
+#include <tuple>
 
 #include "client/consumer/fetcher.h"
 #include "link/call.h"
@@ -43,7 +44,14 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
     topic_entry(request.forgotten_topics_data, partition.topic, id).partitions.push_back(partition.index);
     return true;
   });
-  for (auto& [partition, state] : assigned_) {
+  // The broker spends fetch.max.bytes in request order (KIP-74), and rotates that order only within a session.
+  std::vector<std::pair<const GroupPartition, PartitionState>*> ordered;
+  ordered.reserve(assigned_.size());
+  for (auto& each : assigned_) ordered.push_back(&each);
+  if (session.id == 0)
+    std::ranges::sort(ordered, {}, [](const auto* each) { return std::tie(each->second.last_served, each->first); });
+  for (auto* const each : ordered) {
+    auto& [partition, state] = *each;
     const auto leader = cluster_->leader(partition.topic, partition.index);
     if (!leader || source_of(partition, state) != node) continue;
     const bool in_session = session.members.contains(partition) && state.requested_from == node;
@@ -133,8 +141,10 @@ void Fetcher::handle_response(NodeId node, const messages::FetchResponse& respon
 }
 
 void Fetcher::handle_error(const GroupPartition& partition, PartitionState& state, api::ErrorCode code) {
-  state.requested_from = no_node;                                // the next request names the partition again
-  if (std::exchange(state.replica, no_node) != no_node) return;  // only the leader's error counts
+  state.requested_from = no_node;  // the next request names the partition again
+  // Only the leader's error counts. The report causes a backoff, as the leader may name the same follower again.
+  if (std::exchange(state.replica, no_node) != no_node)
+    return report(api::ApiKey::fetch, partition, ClientError::of(api::ErrorCode::replica_not_available));
   const bool out_of_range = classify(api::ApiKey::fetch, code) == ErrorAction::reset_offset;
   if (out_of_range && is_leader_outdated(state)) {
     report(api::ApiKey::fetch, partition, ClientError::of(api::ErrorCode::fenced_leader_epoch));
@@ -184,6 +194,7 @@ void Fetcher::handle_records(const GroupPartition& partition, PartitionState& st
     fetched.batches.push_back(batch->bytes);
     state.position = position_after(batch->view());
     state.validated_in = state.requested_epoch;
+    state.last_served = ++served_;
   }
   // A broker may cut off the last batch, but always sends the first batch of a response whole (KIP-74).
   const bool may_be_cut_off = scanner.end() == records::ScanEnd::truncated && bytes_before + scanner.position() > 0;

@@ -24,6 +24,8 @@ namespace {
 
 constexpr Milliseconds forever = Milliseconds::max();
 constexpr std::size_t headers_on_the_stack = 8;
+constexpr const char* transaction_ending =
+    "The transaction is ending: finish its commit or abort, then begin_transaction()";
 
 records::Nullable nullable(const std::optional<std::string_view>& text) {
   return text ? records::Nullable::of(as_bytes(*text)) : records::Nullable::none();
@@ -122,12 +124,15 @@ class ProducerBody {
   std::unique_ptr<Core> core_;   // read on the loop, or with core_used_ held
   std::shared_mutex core_used_;  // shared during a call, exclusive for closing
   std::atomic<bool> in_transaction_ = false;
-  std::unique_ptr<Loop> loop_;  // last: its thread uses all of the above
+  std::atomic<bool> ending_ = false;  // during end_transaction()
+  std::unique_ptr<Loop> loop_;        // last: its thread uses all of the above
 };
 
 Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
   if (!settings_.producer.transactions.id.empty() && !in_transaction_)
     return error_of(Error::Kind::config, "With a transactional.id, records need a transaction: begin_transaction()");
+  // Other threads could delay the end forever. Delivery callbacks may add records until all are delivered.
+  if (ending_ && !is_loop()) return error_of(Error::Kind::config, transaction_ending);
   std::array<records::Header, headers_on_the_stack> few;
   std::vector<records::Header> many(record.headers.size() > few.size() ? record.headers.size() : 0);
   const std::span<records::Header> headers(many.empty() ? few.data() : many.data(), record.headers.size());
@@ -141,9 +146,11 @@ Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
 
 Result<void> ProducerBody::append(const Record& record, const records::NewRecord& encoded, DeliveryCallback* callback) {
   using client::Appended;
+  const bool can_wait = !is_loop();
   for (bool refreshed = false;;) {
     Result<void> ready;
-    switch (accumulator_.append({.topic = record.topic, .partition = record.partition}, encoded, callback)) {
+    switch (accumulator_.append({.topic = record.topic, .partition = record.partition, .can_wait = can_wait}, encoded,
+                                callback)) {
       case Appended::accepted:
         return {};
       case Appended::accepted_wake_producer:
@@ -167,6 +174,8 @@ Result<void> ProducerBody::append(const Record& record, const records::NewRecord
                   .code = api::wire_code(api::ErrorCode::message_too_large),
                   .text = fmt::format("The record has {} bytes when serialized, and max.request.size is {}",
                                       client::serialized_size(encoded), settings_.producer.limits.record_bytes_max)});
+      case Appended::sealed:
+        return error_of(Error::Kind::config, transaction_ending);
       case Appended::closed:
         return error_of(Error::Kind::closed, "The producer is closed");
     }
@@ -251,8 +260,10 @@ Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
   if (const Result<void> checked = check_transactions(); !checked) return checked;
   const bool commits = end == client::Transactions::End::commit;
   if (!in_transaction_) return error_of(Error::Kind::config, "No transaction is open: begin_transaction()");
+  ending_ = true;
   const Result<void> ended = ask(commits ? "Committing the transaction" : "Aborting the transaction",
                                  [end](client::Producer& producer) { return producer.end_transaction(end); });
+  ending_ = false;
   const bool was_committed =
       !commits && !ended && ended.error().code == api::wire_code(api::ErrorCode::invalid_txn_state);
   if (ended || was_committed) in_transaction_ = false;

@@ -99,6 +99,9 @@ io::Future<DeliveryReport> Producer::send(const Message& message) {
     case Appended::too_large:
       refuse(api::ErrorCode::message_too_large);
       break;
+    case Appended::sealed:  // not part of the transaction, so it does not fail it
+      callback({.certainty = Certainty::not_written, .code = transactions().refusal(), .partition = message.partition});
+      break;
     case Appended::no_memory:
     case Appended::closed:
       refuse(api::ErrorCode::operation_not_attempted);
@@ -128,7 +131,11 @@ io::Task<ClientResult<void>> Producer::take_over() {
   co_return taken;
 }
 
-ClientResult<void> Producer::begin_transaction() { return transactions().begin(); }
+ClientResult<void> Producer::begin_transaction() {
+  ClientResult<void> begun = transactions().begin();
+  if (begun.has_value()) accumulator_->unseal();
+  return begun;
+}
 
 io::Task<ClientResult<void>> Producer::send_offsets(std::string group, MemberIdentity who,
                                                     std::map<GroupPartition, OffsetToCommit> offsets) {
@@ -139,7 +146,10 @@ io::Task<ClientResult<void>> Producer::send_offsets(std::string group, MemberIde
 
 io::Task<ClientResult<void>> Producer::end_transaction(Transactions::End end) {
   if (end == Transactions::End::abort) transactions().fail(api::ErrorCode::operation_not_attempted);
-  co_await sender_->idle();
+  // A record that is appended before the seal still belongs to this transaction.
+  do {
+    co_await sender_->idle();
+  } while (!accumulator_->try_seal());
   ClientResult<void> ended = co_await transactions().end(end);
   sender_->set_identity(transactions().identity());
   co_return ended;

@@ -25,7 +25,8 @@ struct ProducerOptions {
   std::int32_t request_timeout_ms = 30'000;  // what the broker may take for acks=all
   Duration backoff_min = Duration::from_ms(100);
   Duration backoff_max = Duration::from_seconds(1);
-  TransactionOptions transactions = {};  // without an id there are none
+  Duration topic_idle_max = Duration::from_seconds(300);  // then its metadata is no longer refreshed
+  TransactionOptions transactions = {};                   // without an id there are none
 };
 
 }  // namespace highwater::client

@@ -9,6 +9,7 @@ using Why = WrongSetting::Why;
 
 constexpr std::size_t in_flight_with_sequences = 5;
 constexpr std::size_t busy_batch_bytes = 256 * 1024;
+constexpr Duration topic_idle_min = Duration::from_seconds(5);  // as in Java
 
 constexpr std::array<std::pair<std::string_view, records::Codec>, 5> codecs = {{{"none", records::Codec::none},
                                                                                 {"gzip", records::Codec::gzip},
@@ -65,6 +66,7 @@ void read_producer(SettingReader& reader, ProducerOptions& producer) {
   producer.request_timeout_ms = reader.int32("request.timeout.ms", 30'000);
   producer.backoff_min = reader.milliseconds("retry.backoff.ms", 100);
   producer.backoff_max = std::max(reader.milliseconds("retry.backoff.max.ms", 1'000), producer.backoff_min);
+  producer.topic_idle_max = std::max(reader.milliseconds("metadata.max.idle.ms", 300'000), topic_idle_min);
   read_batching(reader, producer);
 }
 

@@ -268,6 +268,61 @@ TEST_CASE("aborting fails if an earlier commit took effect without its response"
   CHECK(test.producer->begin_transaction().has_value());
 }
 
+void begin_first_transaction(ProducerTest& test) {
+  test.on<messages::FindCoordinatorRequest>(
+      [](const auto&) { return messages::FindCoordinatorResponse{.node_id = 1, .host = "broker", .port = 9092}; }, 3);
+  // With transaction version 2 no AddPartitionsToTxn handler is needed.
+  test.features.finalized_features_epoch = 1;
+  test.features.finalized_features.push_back(
+      {.name = "transaction.version", .max_version_level = 2, .min_version_level = 2});
+  REQUIRE(test.wait(test.producer->take_over()).has_value());
+  REQUIRE(test.producer->begin_transaction().has_value());
+  REQUIRE(all_written(test.send({"1"})));
+}
+
+TEST_CASE("records are refused during a commit and while it is in doubt") {
+  ProducerTest test({{"transactional.id", "x"}, {"max.block.ms", "1000"}});
+  ErrorCode code = ErrorCode::coordinator_load_in_progress;
+  test.on<messages::EndTxnRequest>([&](const auto& request) {
+    CHECK(test.producer->send({.topic = "t", .value = "0"}).is_ready());
+    return messages::EndTxnResponse{
+        .error_code = api::wire_code(code), .producer_id = request.producer_id, .producer_epoch = 1};
+  });
+  begin_first_transaction(test);
+  CHECK_FALSE(test.wait(test.producer->end_transaction(Transactions::End::commit)).has_value());
+  CHECK(test.send({"2"}).front().code == ErrorCode::invalid_txn_state);
+  CHECK_FALSE(test.wait(test.producer->send_offsets("g", {}, {})).has_value());
+  code = ErrorCode::none;
+  CHECK(test.wait(test.producer->end_transaction(Transactions::End::commit)).has_value());
+  REQUIRE(test.producer->begin_transaction().has_value());
+  CHECK(all_written(test.send({"3"})));
+  CHECK(test.logs[0].values == Values{"1", "3"});
+}
+
+TEST_CASE("an EndTxn response without a producer id keeps the identity, and an abort renews it") {
+  for (const auto end : {Transactions::End::commit, Transactions::End::abort}) {
+    ProducerTest test(Properties{{"transactional.id", "x"}});
+    test.on<messages::EndTxnRequest>([](const auto&) { return messages::EndTxnResponse{}; });
+    begin_first_transaction(test);
+    const ProducerIdentity before = test.logs[0].producer;
+    REQUIRE(test.wait(test.producer->end_transaction(end)).has_value());
+    REQUIRE(test.producer->begin_transaction().has_value());
+    CHECK(all_written(test.send({"2"})));
+    CHECK((test.logs[0].producer == before) == (end == Transactions::End::commit));
+  }
+}
+
+TEST_CASE("the metadata of an idle topic is not requested until it is used again") {
+  ProducerTest test({{"metadata.max.age.ms", "2000"}, {"metadata.max.idle.ms", "5000"}});
+  for (int round = 0; round < 2; ++round) {
+    CHECK(all_written(test.send({"1"}, round == 0 ? 0 : any_partition)));
+    test.run_for(Duration::from_seconds(3));
+    CHECK(test.cluster().topic("t") != nullptr);
+    test.run_for(Duration::from_seconds(20));
+    CHECK(test.cluster().topic("t") == nullptr);
+  }
+}
+
 TEST_CASE("the record size limit can leave out headers and framing") {
   for (const bool payload_only : {false, true}) {
     ProducerTest test({{"max.request.size", "1000"}, {"linger.ms", "0"}});

@@ -45,12 +45,14 @@ std::int32_t RecordAccumulator::choose_partition(Topic& topic, const records::Ne
 Appended RecordAccumulator::append_locked(const Destination& to, const records::NewRecord& record,
                                           ProducerBatch*& batch) {
   if (closed_) return Appended::closed;
+  if (sealed_) return Appended::sealed;
   const std::size_t bytes = records::GrowingBatch::size_max(record);
   const std::size_t limited = limits_.limits_payload_only ? record.key.bytes.size() + record.value.bytes.size() : bytes;
   if (records::batch_header_size + limited > limits_.record_bytes_max || bytes > INT32_MAX) return Appended::too_large;
   const bool unchecked = to.unchecked && to.partition.has_value();
   Topic* const topic = unchecked ? &ensure_topic(to.topic) : find_topic(to.topic);
   if (topic == nullptr || (!unchecked && topic->partition_count == 0)) return Appended::unknown_topic;
+  if (to.can_wait && !topic->last_used) return Appended::unknown_topic;
   if (memory_bytes_ > 0 && memory_bytes_ + bytes > limits_.memory_bytes) return Appended::no_memory;
   const std::int32_t index = to.partition ? *to.partition : choose_partition(*topic, record, bytes);
   if (index < 0 || index >= (unchecked ? unchecked_partitions_max : topic->partition_count))
@@ -89,6 +91,7 @@ void RecordAccumulator::open_batch(Topic& topic, std::int32_t index) {
   batch.partition = index;
   batch.records = records::GrowingBatch(limits_.bytes_max);
   batch.created = hooks_.now();
+  topic.last_used = batch.created;
   batch.flush_generation = flush_generation_;
   ++incomplete_batches_[flush_generation_];
   partition.lingering = lingering_.insert(lingering_.end(), &partition);
@@ -146,6 +149,7 @@ void RecordAccumulator::set_partitions(std::string_view name, std::int32_t count
   }
   const std::lock_guard lock(mutex_);
   Topic& topic = ensure_topic(name);
+  if (!topic.last_used) topic.last_used = hooks_.now();
   topic.partition_count = count;
   topic.available = std::move(available);
   if (size > topic.partitions.size()) topic.partitions.resize(size);
@@ -155,8 +159,34 @@ std::vector<std::string> RecordAccumulator::topics() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> names;
   names.reserve(topics_.size());
-  for (const auto& [name, topic] : topics_) names.push_back(name);
+  for (const auto& [name, topic] : topics_)
+    if (topic.last_used) names.push_back(name);
   return names;
+}
+
+std::vector<std::string> RecordAccumulator::expire_topics(Duration idle_max) {
+  const auto has_batches = [](const Partition& each) { return each.open != nullptr || each.incomplete_batches > 0; };
+  const Instant now = hooks_.now();
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> expired;
+  for (auto& [name, topic] : topics_) {
+    if (!topic.last_used || now - *topic.last_used < idle_max || std::ranges::any_of(topic.partitions, has_batches))
+      continue;
+    topic.last_used.reset();
+    expired.push_back(name);
+  }
+  return expired;
+}
+
+bool RecordAccumulator::try_seal() {
+  const std::lock_guard lock(mutex_);
+  sealed_ = incomplete_records_ == 0;
+  return sealed_;
+}
+
+void RecordAccumulator::unseal() {
+  const std::lock_guard lock(mutex_);
+  sealed_ = false;
 }
 
 RecordAccumulator::Drained RecordAccumulator::drain(Instant now,

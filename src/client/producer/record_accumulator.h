@@ -47,6 +47,7 @@ enum class Appended : std::uint8_t {
   no_partition,
   no_memory,  // try again when has_memory()
   too_large,
+  sealed,  // the transaction is ending or has ended
   closed,
 };
 
@@ -60,6 +61,7 @@ class RecordAccumulator {
     std::string_view topic;
     std::optional<std::int32_t> partition = {};
     bool unchecked = false;  // a given partition is accepted although the metadata does not list it yet
+    bool can_wait = false;   // an expired topic counts as unknown; otherwise its last partition count is used
   };
 
   RecordAccumulator(const BatchLimits& limits, Partitioning partitioning, std::uint64_t seed, Hooks hooks);
@@ -91,7 +93,13 @@ class RecordAccumulator {
 
   // `available` lists the partitions that have a leader; records without a key avoid the others.
   void set_partitions(std::string_view topic, std::int32_t count, std::vector<std::int32_t> available);
+  // Those that have not expired.
   std::vector<std::string> topics() const;
+  // Marks the topics that have had no record for `idle_max` as expired, and returns them.
+  std::vector<std::string> expire_topics(Duration idle_max);
+  // Refuses records until unseal(). Returns false, and does nothing, if any record is incomplete.
+  bool try_seal();
+  void unseal();
   struct Drained {
     std::vector<BatchPtr> batches;
     Instant next;  // when to drain again at the latest
@@ -116,6 +124,7 @@ class RecordAccumulator {
     std::int32_t partition_count = 0;  // 0: no metadata yet
     std::vector<std::int32_t> available = {};
     std::size_t round_robin = 0;
+    std::optional<Instant> last_used = {};  // empty: expired
     std::deque<Partition> partitions = {};  // only grows, so that pointers stay valid
   };
 
@@ -144,6 +153,7 @@ class RecordAccumulator {
   Instant next_drain_ = Instant::never();
   bool wake_requested_ = false;  // since the last drain
   bool memory_wanted_ = false;
+  bool sealed_ = false;
   bool closed_ = false;
 };
 

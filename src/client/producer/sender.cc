@@ -135,6 +135,8 @@ void Sender::serve_queues() {
       tasks_.spawn(refresh_metadata({work.stale_topics.begin(), work.stale_topics.end()}));
   } else if (try_start(refreshing_)) {
     metadata_due_ = now() + cluster_->options().metadata_age_max;
+    for (const std::string& topic : accumulator_->expire_topics(options_->topic_idle_max))
+      cluster_->forget_topic(topic);
     tasks_.spawn(refresh_metadata(accumulator_->topics()));
   }
 }

@@ -80,7 +80,7 @@ ClientError Transactions::note_error(api::ApiKey api, const ClientError& error) 
 }
 
 void Transactions::fail(ErrorCode why) {
-  if (state_ != State::open) return;
+  if (state_ != State::open && state_ != State::committing) return;
   state_ = State::failed;
   failure_ = why == ErrorCode::none ? ErrorCode::unknown_server_error : why;
 }
@@ -207,8 +207,9 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
 io::Task<ClientResult<void>> Transactions::end(End end) {
   const bool commits = end == End::commit;
   if (state_ == State::fatal) co_return refused(failure_);
-  if (state_ != State::open && state_ != State::failed) co_return refused(ErrorCode::invalid_txn_state);
+  if (state_ == State::nobody || state_ == State::ready) co_return refused(ErrorCode::invalid_txn_state);
   if (commits && state_ == State::failed) co_return refused(failure_);
+  if (commits) state_ = State::committing;
   bool needs_epoch = state_ == State::failed && !joins_ && is_begun_;
   bool was_committed = false;
   if (is_begun_) {
@@ -235,6 +236,9 @@ io::Task<ClientResult<void>> Transactions::end(End end) {
       if (commits || !is_over) co_return std::unexpected(note_error(api::ApiKey::end_txn, error));
       needs_epoch = true;
       was_committed = may_be_committed_ && error.is(ErrorCode::invalid_txn_state);
+    } else if (answer->producer_id == no_producer_id) {
+      // Before version 5 the coordinator does not bump the epoch.
+      needs_epoch = !commits;
     } else if (joins_) {
       identity_ = {answer->producer_id, answer->producer_epoch};
     }

@@ -59,7 +59,8 @@ class Transactions {
   io::Task<ClientResult<void>> end(End end);
 
  private:
-  enum class State : std::uint8_t { nobody, ready, open, failed, fatal };
+  // `committing` also lasts while the outcome of a commit is unknown.
+  enum class State : std::uint8_t { nobody, ready, open, committing, failed, fatal };
 
   template <class Response, class Request, class CodeOf>
   io::Task<ClientResult<Response>> ask(Coordinator& coordinator, Request request, link::CallOptions options,
