@@ -8,6 +8,7 @@ export HIGHWATER=build/release/bin/highwater HIGHWATER_WALL_CLOCK=1
 status=0
 python3 tests/blackbox/measure_test.py || status=1
 python3 tests/blackbox/many_connections_test.py || status=1
+python3 tests/blackbox/readme_test.py || status=1
 python3 tests/hostile/hostile_test.py || status=1
 python3 tests/hostile/long_requests_test.py || status=1
 python3 tests/hostile/flood_test.py $HIGHWATER build/release/bin/flood --strict || status=1

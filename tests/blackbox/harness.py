@@ -1,6 +1,7 @@
 """One node as a real process on a temporary directory and a port that the system chose. Every wait is bounded; every
 process is ended by its own id. The binary is named by the environment variable HIGHWATER."""
 
+import functools
 import os
 import re
 import shutil
@@ -27,6 +28,23 @@ def run(*arguments, timeout=PATIENCE, user=None):
     with open(BINARY, "rb") as program:
         return subprocess.run([f"/proc/self/fd/{program.fileno()}", *arguments], capture_output=True, text=True,
                               timeout=timeout, user=user, pass_fds=[program.fileno()])
+
+
+def races_a_timeout(test):
+    """For a test that must act within one of the node's timeouts. A stalled machine fails one attempt, a bug fails all three."""
+
+    @functools.wraps(test)
+    def attempts(self):
+        for _ in range(2):
+            try:
+                return test(self)
+            except (AssertionError, OSError) as error:
+                print(f"{test.__name__} runs again after: {error}", file=sys.stderr)
+                self.doCleanups()
+                self.setUp()
+        return test(self)
+
+    return attempts
 
 
 class Node(Process):

@@ -8,6 +8,8 @@ from pathlib import Path
 from doc_runner import DocTest
 from harness import run
 
+from cpu_time import WALL_CLOCK
+
 TREE = Path(__file__).parents[2]
 README = (TREE / "README.md").read_text(encoding="utf-8")
 FIRST_MINUTE = 60  # seconds from the start of the node until a group has read the first record
@@ -19,7 +21,8 @@ class Readme(DocTest):
         text = README.replace("localhost:9092", f"localhost:{self.dev().port}")
         commands, printed = re.search(r"```sh\n([^`]*kcat[^`]*)```\n\n```text\n([^`]*)```", text).groups()
         self.assertEqual(self.shell("exec 2> stderr\ntrap 'cat stderr' ERR\n" + commands), printed)
-        self.assertLess(time.monotonic() - begun, FIRST_MINUTE)
+        if WALL_CLOCK:
+            self.assertLess(time.monotonic() - begun, FIRST_MINUTE)
         for line in re.findall(r"(?m)^build/release/bin/(.*)$", text):
             self.assertIn("Usage:" if "--help" in line else "first", self.shell(line))
 

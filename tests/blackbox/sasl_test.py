@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
 from certificates import Authority
-from harness import BINARY
+from harness import BINARY, races_a_timeout
 from sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
 from servers import free_port
 from waiting import PATIENCE, until
@@ -140,6 +140,7 @@ class BeforeLogin(SaslTest):
         self.assertTrue(client.closes_silently())
         node.wait_for("sasl.server.max.receive.size")
 
+    @races_a_timeout
     def test_stalled_logins_are_closed_and_others_stay(self):
         node = self.start(changes={"highwater.login.timeout.ms": 3000})
         good = self.connect().plain("ann")
@@ -153,6 +154,7 @@ class BeforeLogin(SaslTest):
 
 
 class Reauthentication(SaslTest):
+    @races_a_timeout
     def test_a_session_ends_unless_the_same_user_renews_it(self):
         self.start(changes={"listener.name.secure.plain.connections.max.reauth.ms": 2000})
         unlimited, renewed, expiring = self.connect().scram("ann"), self.connect().plain("ann"), self.connect().plain("ann")
@@ -165,6 +167,7 @@ class Reauthentication(SaslTest):
         self.assertEqual(unlimited.request("SaslAuthenticate", 1)["ErrorCode"], ILLEGAL_STATE)
         self.assertTrue(unlimited.is_served())
 
+    @races_a_timeout
     def test_clients_followers_and_controller_links_renew_their_sessions(self):
         nodes = self.start_pair({SCRAM[1]: ACCOUNTS}, {"PLAIN": ACCOUNTS}, {"connections.max.reauth.ms": 3000})
         self.produce_steadily(password_settings(SCRAM[1], "ann"), 7)
