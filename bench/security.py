@@ -3,7 +3,7 @@
 
 Both brokers run on one CPU with a SASL_SSL listener, an RSA-2048 certificate, TLS 1.3 and the same cipher suite; clients run on
 another CPU. A login is a new connection, a full handshake and SASL PLAIN. The Python client may be slower than a broker, so logins are
-also given per second of broker CPU. ACLs are measured without TLS and with small requests, where they weigh most."""
+also given per second of broker CPU."""
 
 import argparse
 import contextlib
@@ -27,10 +27,7 @@ from servers import free_port, wait_for_port
 
 RECORD_BYTES = 10_000
 LOGIN_THREADS, LOGIN_SECONDS = 8, 3
-AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
-ACLS, ACLS_PER_REQUEST = 100_000, 5_000
-SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE = 17, 30, 36
-TOPIC, LITERAL, PREFIXED, ALL, ALLOW = 2, 3, 4, 2, 3
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 
 
 class WithSettings(Broker):
@@ -43,7 +40,7 @@ class WithSettings(Broker):
     def format(self) -> None:
         with open(self.config, "a", encoding="utf-8") as file:
             file.writelines(f"{key}={value}\n" for key, value in self.extra(self).items())
-        super().format()
+        super().format()  # type: ignore[misc]  # defined by the broker class that this one is mixed with
 
 
 class SecureHighwater(WithSettings, Highwater):
@@ -133,33 +130,6 @@ def measure_tls(broker: SecureHighwater | SecureApache, port: int, authority: Au
     return medians | memory
 
 
-def create_acls(broker: Broker) -> None:
-    def acl(name: str, pattern: int, user: str) -> bytes:
-        return bytes([TOPIC, *string(name), pattern, *string(f"User:{user}"), *string("*"), ALL, ALLOW])
-
-    # One in a hundred covers the measured topics, for another user.
-    acls = [acl("bench-" if i % 100 == 0 else f"bench-x{i}", LITERAL if i % 2 else PREFIXED, f"user{i}") for i in range(ACLS - 1)]
-    acls.insert(0, acl("bench-", PREFIXED, "ANONYMOUS"))  # first: the broker applies ACLs after the response
-    with Connection(broker.port) as connection:
-        for first in range(0, ACLS, ACLS_PER_REQUEST):
-            response = connection.call(CREATE_ACLS, 1, struct.pack(">i", ACLS_PER_REQUEST) + b"".join(acls[first:first + ACLS_PER_REQUEST]))
-            for _ in range(response.take("ii")[1]):
-                error, message = response.take("h"), response.string()
-                if error:
-                    raise RuntimeError(f"CreateAcls failed with error {error}: {message}")
-
-
-def measure_acls(plain: Broker, guarded: Broker, rounds: int) -> float:
-    """Returns the throughput with ACLs as a fraction of that without an authorizer."""
-    create_acls(guarded)
-
-    def rate(broker: Broker) -> float:
-        result = broker.measure({"mode": "produce", "bytes": 1024, "window": 16}, 1)
-        return float(result["requests"] / result["seconds"])
-
-    return statistics.median(1 / rate(plain) * rate(guarded) for _ in range(2 * rounds))
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binaries", required=True, help="directory of highwater and rawgen")
@@ -188,8 +158,6 @@ def main() -> int:
         print("| | Highwater | Apache Kafka | ratio |\n|---|---|---|---|")
         for name, value in ours.items():
             print(f"| {name} | {value:.2f} | " + (f"{theirs[name]:.2f} | {value / theirs[name]:.2f} |" if name in theirs else "| |"))
-        fraction = measure_acls(start("plain", lambda _: {}), start("guarded", lambda _: AUTHORIZER), given.rounds)
-        print(f"| throughput with {ACLS:,} ACLs | {fraction:.1%} | | |")
     return 0
 
 
