@@ -137,7 +137,7 @@ class Stumbles(NodeTest):
         config = os.path.join(self.folder, "client.properties")
         with open(config, "w", encoding="utf-8") as file:
             file.write("security.protocol=SSL\n")
-        self.refused(self.told(f"127.0.0.1:{node.port}", "topic", "--command-config", config), 1, "security.protocol=SSL", "PLAINTEXT")
+        self.refused(self.told(f"127.0.0.1:{node.port}", "topic", "--command-config", config), 1, "check security.protocol", "PLAINTEXT")
 
     def test_a_second_node_on_one_directory(self) -> None:
         self.dev()
