@@ -120,6 +120,7 @@ def measure_tls(broker: SecureHighwater | SecureApache, port: int, authority: Au
         return measure_transfer(broker, port, authority, records) | measure_logins(broker, port, context)
 
     context = authority.context()
+    context.set_ecdh_curve("X25519")  # what Java clients offer first; the default depends on the system's openssl.cnf
     wait_for_port(port, broker.server.process, 60)
     memory = measure_idle_memory(broker, port, context) if isinstance(broker, Highwater) else {}  # a JVM's size shows its heap policy
     warm = time.monotonic() + broker.warm_up_seconds
