@@ -52,7 +52,7 @@ def normal(command, text, names):
     lines = [line for line in without_help(lines) if line and not FRAME.match(line)]
     for pattern, name in ends_told(command):
         lines = [pattern.sub(name, line) for line in lines]
-    if "kafka-dump-log" in command:  # it has no client: one that an earlier tool left in its virtual machine misses the node
+    if "kafka-dump-log" in command or "kafka-metadata-shell" in command:  # it has no client: one that an earlier tool left in its virtual machine misses the node
         lines = [line for line in lines if " clientId=" not in line]
     if "kafka-producer-perf-test" in command:
         lines = [SPEED.sub("N", line) if " records sent, " in line else line for line in lines]

@@ -376,6 +376,9 @@ def play(side, scenes):
         side.run(lines_of(tool_misuse.MISUSE))
         side.run(lines_of(tool_misuse.UNREACHABLE))
         side.run(lines_of(right_lines.MISUSE))
+        if not side.own:  # failed tools leave their clients running, which would log into the output of later tools
+            side.runner.close()
+            side.runner = Runner(side.options.jars, side.options.classes)
         side.run(lines_of(tool_records.RECORDS))
     if "cluster" in scenes:
         side.stop()
