@@ -134,7 +134,7 @@ class Auditor : public io::sim::Program {
     workload_->history->sent(id, place);
     client::Message message{.topic = place.topic, .partition = place.partition, .value = make_value(id, place, 50)};
     message.timestamp = reactor_->wall_now().ms;
-    const client::DeliveryReport report = co_await producer.send(std::move(message));
+    const client::DeliveryReport report = co_await producer.send(message);
     workload_->history->reported(id, report);
     reported_ = reactor_->now();
     if (report.certainty != client::Certainty::written) give_up("a record cannot be written");

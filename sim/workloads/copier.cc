@@ -104,7 +104,7 @@ class Copier : public io::sim::Program {
     // Long enough to be expelled from the group with records in hand.
     if (one_in(40)) co_await client_.pause(1'000, 8'000);
     if (!producer.begin_transaction()) co_return false;
-    for (client::Message& message : batch.messages) (void)producer.send(std::move(message));
+    for (client::Message& message : batch.messages) (void)producer.send(message);
     const auto sent = co_await producer.send_offsets(copiers_group, consumer.identity(), batch.offsets);
     if (!sent || one_in(25)) co_return false;
     const auto committed = co_await producer.end_transaction(client::Transactions::End::commit);

@@ -121,7 +121,7 @@ class Keeper : public io::sim::Program {
       client::Message message{.topic = topic_, .partition = 0, .timestamp = client_.reactor().wall_now().ms};
       message.key = sent.key;
       if (!sent.value.empty()) message.value = sent.value;
-      waiting.emplace_back(std::move(sent), producer.send(std::move(message)));
+      waiting.emplace_back(std::move(sent), producer.send(message));
     }
     for (auto& [sent, future] : waiting) {
       const client::DeliveryReport report = co_await std::move(future);

@@ -89,7 +89,7 @@ class Limiter : public io::sim::Program {
     client::Producer producer(client_.cluster(), options);
     client::Message message{.topic = topic_, .partition = 0, .timestamp = client_.reactor().wall_now().ms};
     message.value = std::string(static_cast<std::size_t>(size), 'l');
-    const client::DeliveryReport report = co_await producer.send(std::move(message));
+    const client::DeliveryReport report = co_await producer.send(message);
     const bool too_large = report.code == api::ErrorCode::message_too_large;
     if (large && report.certainty == client::Certainty::written) {
       client_.check(

@@ -42,7 +42,7 @@ io::Task<void> OwnLog::write() {
     std::string value = fmt::format("{}:{}", next_number_++, std::string(client_->random().below(500), 'd'));
     client::Message message{.topic = topic_.name, .partition = 0, .timestamp = client_->reactor().wall_now().ms};
     message.value = value;
-    waiting.emplace_back(Sent{std::move(value), client_->now()}, producer.send(std::move(message)));
+    waiting.emplace_back(Sent{std::move(value), client_->now()}, producer.send(message));
   }
   for (auto& [sent, future] : waiting) {
     const client::DeliveryReport report = co_await std::move(future);

@@ -148,7 +148,7 @@ class Recreator : public io::sim::Program {
       message.timestamp = client_.reactor().wall_now().ms;
       message.value =
           fmt::format("{}:{}:{}", number, sight.id.to_text(), std::string(client_.random().below(300), 'r'));
-      waiting.emplace_back(number, producer.send(std::move(message)));
+      waiting.emplace_back(number, producer.send(message));
     }
     for (auto& [number, future] : waiting) {
       const client::DeliveryReport report = co_await std::move(future);

@@ -152,7 +152,7 @@ class Transactor : public io::sim::Program {
                               .key = std::nullopt,
                               .value = value,
                               .headers = {}};
-      auto sent = producer.send(std::move(message));
+      auto sent = producer.send(message);
       const client::DeliveryReport report = co_await std::move(sent);
       all_written = report.certainty == client::Certainty::written;
       if (all_written) atomic().acknowledged(value);

@@ -102,7 +102,7 @@ class Writer : public io::sim::Program {
     if (random_.below(10) == 0) message.headers.push_back({"h", std::nullopt});
     workload_->history->sent(id, place);
     ++waiting_;
-    tasks_.spawn(await_report(producer_.send(std::move(message)), id));
+    tasks_.spawn(await_report(producer_.send(message), id));
   }
 
   io::Task<void> await_report(io::Future<client::DeliveryReport> future, ValueId id) {
