@@ -28,6 +28,9 @@ Json parse_json(std::string_view text) { return Json::parse(text, nullptr, false
 
 std::string json_text(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
+// Guards every text that cjose decodes: it aborts the process on misplaced padding.
+bool is_base64url(std::string_view text) { return !text.empty() && crypto::decode_base64url(text); }
+
 Json token_part(std::string_view token, std::size_t index) {
   const auto parts = split(token, '.', 4);
   return parts.size() == 3 ? parse_json(crypto::decode_base64url(parts[index]).value_or("")) : Json();
@@ -105,7 +108,8 @@ struct KeySet::Key {
     for (const std::string_view member : split(is_rsa ? "kty n e" : "kty crv x y", ' ')) {
       const std::string name(member);
       const std::string value = string_member(entry, name);
-      if (value.empty()) return nullptr;
+      const bool is_number = name != "kty" && name != "crv";
+      if (value.empty() || (is_number && !is_base64url(value))) return nullptr;
       public_part[name] = value;
     }
     const std::string text = json_text(public_part);
@@ -138,8 +142,7 @@ Signature KeySet::verify(std::string_view token) const {
   const std::string algorithm = string_member(header, "alg");
   if (std::ranges::count(signature_algorithms, algorithm) == 0) return Signature::forbidden_algorithm;
   const auto parts = split(token, '.');
-  const auto is_base64 = [](std::string_view part) { return !part.empty() && crypto::decode_base64url(part); };
-  if (!std::ranges::all_of(parts, is_base64)) return Signature::invalid;
+  if (!std::ranges::all_of(parts, is_base64url)) return Signature::invalid;
 
   const std::string id = string_member(header, "kid");
   int attempts = 0;

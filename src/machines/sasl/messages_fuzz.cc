@@ -68,6 +68,8 @@ std::vector<Input> seeds() {
       "c=biws,r=cs,p=AAAA",
       "r=cs,s=AAAA,i=4096",
       "v=AAAA",
+      crypto::encode_base64url(R"({"alg":"RS256"})") + ".e30.AAAAA===",
+      crypto::encode_base64url(R"({"alg":"ES256"})") + ".e=30.A=AA",
       "x",
       std::string(64, '\0'),
       std::string(256, 'x'),
