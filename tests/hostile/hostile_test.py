@@ -122,6 +122,8 @@ def main():
     if arguments.port:
         return observe(arguments.port, cases)
 
+    # On a busy machine requests arrive in bursts, and jemalloc returns the pages of a burst only while the process allocates.
+    os.environ["MALLOC_CONF"] = "background_thread:true,dirty_decay_ms:1000"
     with tempfile.TemporaryDirectory(prefix="highwater-hostile-") as folder:
         node = Highwater(arguments.binary, folder, {
             "highwater.request.read.timeout.ms": str(int(Target.read_timeout * 1000)),
