@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
+from harness import BINARY, NodeTest, races_a_timeout
 
 from group_client import Speaker
 from txn_client import Producer, read
@@ -34,6 +34,7 @@ class TransactionalTools(NodeTest):
         done = self.run_tool("kafka-console-consumer", "--from-beginning", "--isolation-level", isolation, "--timeout-ms", "1000")
         return done.stdout.splitlines()
 
+    @races_a_timeout
     def test_the_input_of_the_console_producer_is_one_transaction(self) -> None:
         transactional = ("--command-property", "transactional.id=console")
         done = self.run_tool("kafka-console-producer", *transactional, data="one\ntwo\n")
@@ -59,6 +60,8 @@ class TransactionalTools(NodeTest):
             done = self.run_tool("kafka-producer-perf-test", *load, *arguments)
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             self.assertIn("200 records sent", done.stdout)
+            # The coordinator writes the marker after it has answered the commit.
+            until(PATIENCE, "the last marker", lambda: (log := read(self.speaker, "orders"))["stable"] == log["end"])
             markers = read(self.speaker, "orders")["stable"] - before - 200
             (self.assertGreater if "100" in arguments else self.assertEqual)(markers, 1)
         done = self.run_tool("kafka-producer-perf-test", *load, "--transaction-duration-ms", "0")
