@@ -28,6 +28,8 @@ highwater_room(machines/raft DEPS foundation/base protocol/api protocol/messages
 highwater_room(machines/controller DEPS foundation/base foundation/crypto foundation/wire protocol/api
   protocol/messages machines/configs machines/metadata machines/quota machines/access LIBRARIES PkgConfig::ABSL)
 highwater_room(machines/coordination DEPS foundation/base foundation/wire machines/metadata)
+highwater_room(machines/share_state DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
+  machines/metadata machines/coordination)
 highwater_room(machines/txn DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs machines/metadata
   machines/coordination)
 highwater_room(machines/group DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
@@ -73,7 +75,7 @@ highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/message
   io link engine/routing engine/storage engine/replica_manager
   TEST_DEPS io/sim io/linux engine/test_node)
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
-  machines/coordination machines/group machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
+  machines/coordination machines/group machines/share_state machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
   TEST_DEPS io/sim engine/test_node)
 highwater_room(server/network DEPS auth/server foundation/metrics foundation/base foundation/wire protocol/api protocol/messages machines/metadata
   machines/quota machines/access machines/controller io engine/routing engine/metadata_log

@@ -14,6 +14,8 @@
 
 namespace highwater::engine {
 
+class SharePersister;
+
 struct CoordinationSettings {
   GroupCoordination groups;
   TxnCoordination transactions;
@@ -35,6 +37,8 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
 
   // Before the first partition is assigned.
   void help_transactions(TxnCoordinator::Help help) { help_ = help; }
+  void use_share_persister(SharePersister& persister) { share_persister_ = &persister; }
+  SharePersister& share_persister() { return *share_persister_; }
 
   // Null when this core coordinates none of the groups, or transactional ids, of that partition.
   GroupCoordinator* find_groups(const TopicPartition& partition);
@@ -57,6 +61,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   Deps deps_;
   CoordinationSettings settings_;
   TxnCoordinator::Help help_;
+  SharePersister* share_persister_ = nullptr;
   Deadlines deadlines_;
   std::map<TopicPartition, std::unique_ptr<GroupCoordinator>> groups_;
   std::map<TopicPartition, std::unique_ptr<TxnCoordinator>> transactions_;

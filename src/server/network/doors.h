@@ -19,6 +19,9 @@ class MetadataPublisher;
 class PartitionRouter;
 class ProducerIds;
 class RaftService;
+class SharePartitions;
+class SharePersister;
+class ShareStateRouter;
 class TxnDoor;
 class TxnWrites;
 }  // namespace highwater::engine
@@ -42,11 +45,14 @@ struct Doors {
   const ConfigValidator* config_validator = nullptr;
   std::string cluster_id;
   engine::MetadataPublisher* metadata = nullptr;
-  engine::PartitionRouter* partitions = nullptr;  // null on a node that is no broker
-  engine::GroupDoor* groups = nullptr;            // likewise
-  engine::TxnDoor* transactions = nullptr;        // likewise
-  engine::TxnWrites* txn_writes = nullptr;        // likewise
-  engine::Markers* markers = nullptr;             // likewise
+  engine::PartitionRouter* partitions = nullptr;        // null on a node that is no broker
+  engine::GroupDoor* groups = nullptr;                  // likewise
+  engine::TxnDoor* transactions = nullptr;              // likewise
+  engine::TxnWrites* txn_writes = nullptr;              // likewise
+  engine::Markers* markers = nullptr;                   // likewise
+  engine::SharePartitions* share_partitions = nullptr;  // likewise
+  engine::SharePersister* share_persister = nullptr;    // likewise
+  engine::ShareStateRouter* share_state = nullptr;      // likewise
   engine::ControllerChannel* controller = nullptr;
   engine::RaftService* metadata_log = nullptr;              // on the listeners of controllers alone
   engine::BrokerConnections* broker_connections = nullptr;  // likewise
