@@ -13,6 +13,7 @@ class Fetcher;
 class LogDirs;
 class MetadataPublisher;
 class Quorum;
+class Repairer;
 class ReplicaManager;
 }  // namespace highwater::engine
 namespace highwater::server {
@@ -30,6 +31,7 @@ struct CoreComponents {
   const engine::CoordinationHost* coordination = nullptr;
   const engine::Fetcher* fetcher = nullptr;
   const server::FetchSessions* fetch_sessions = nullptr;
+  const engine::Repairer* repairer = nullptr;
 };
 
 struct Components {

@@ -92,7 +92,15 @@ class HostedPartitions {
   // Counts the logs being opened, moved, removed or closed. Shutdown waits for them.
   io::WaitGroup& operations() { return operations_; }
 
+  // The listener must outlive this object or unregister by passing null.
+  void set_damage_listener(DamageListener* listener) { damage_listener_ = listener; }
+  // Asks for a check of the segment, and a repair if it is damaged.
+  void report_suspect(const TopicPartition& id, Offset segment) const {
+    if (damage_listener_ != nullptr) damage_listener_->on_suspect(id, segment);
+  }
+
  private:
+  DamageListener* damage_listener_ = nullptr;
   Map all_;
   absl::flat_hash_map<TopicPartition, HostedPartition*, TopicPartitionHash> by_id_;  // for requests; never iterated
   io::WaitGroup operations_;

@@ -36,8 +36,10 @@ io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::op
   auto opened = co_await store_.open(plan);
   if (!opened.has_value()) {
     logger_.error("Partition {}-{} is offline: {}", identity_.topic, identity_.id.index, opened.error().text);
+    integrity.failed_to_open = opened.error().cause == OpenFailure::Cause::damage;
     co_return opened;
   }
+  integrity.unchecked_end = store_.end();
   high_watermark_ = std::clamp(high_watermark.value_or(store_.start()), store_.start(), store_.end());
   store_.admission().mutable_producers().on_high_watermark(high_watermark_);
   if (failed_)

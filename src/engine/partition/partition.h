@@ -18,6 +18,7 @@
 
 #include "engine/partition/assignment.h"
 #include "engine/partition/follower.h"
+#include "engine/partition/integrity.h"
 #include "engine/partition/outcomes.h"
 #include "engine/partition/queries.h"
 #include "engine/storage/log_store.h"
@@ -194,6 +195,8 @@ class Partition final : private StoreListener {
   // Maintained by LogCleaner: where its next pass starts, and whether corruption prevents compaction.
   std::optional<Offset> compacted_to;
   bool is_uncleanable = false;
+
+  Integrity integrity;
 
   // Maintained by ReadProcessor: the reads that wait for this partition.
   std::vector<std::uint64_t> parked;

@@ -258,6 +258,9 @@ quota::ReplicationThrottle& ReplicaManager::follower_throttle() { return impl_->
 void ReplicaManager::set_compaction(const CompactionSettings& settings) { impl_->cleaner.configure(settings); }
 
 const HostedPartitions& ReplicaManager::hosted() const { return impl_->partitions; }
+HostedPartitions& ReplicaManager::hosted() { return impl_->partitions; }
+
+void ReplicaManager::reopen(const TopicPartition& partition) { impl_->opener.reopen(partition); }
 
 ReplicaManagerCounters ReplicaManager::counters() const {
   return {.partitions = impl_->partition_counters,

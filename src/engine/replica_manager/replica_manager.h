@@ -152,6 +152,9 @@ class ReplicaManager {
 
   ReplicaManagerCounters counters() const;
   const HostedPartitions& hosted() const;
+  HostedPartitions& hosted();
+  // Tries again to open a log that failed to open.
+  void reopen(const TopicPartition& partition);
   // Immutable, so any core may read it.
   const std::vector<LogDirs::Directory>& directories() const;
   Partition* find(const TopicPartition& partition);

@@ -31,6 +31,14 @@ void ReplicaOpener::begin(HostedPartition& hosted) {
   begin_now_or_later(hosted.assignment.partition);
 }
 
+void ReplicaOpener::reopen(const TopicPartition& id) {
+  HostedPartition* hosted = partitions_.find(id);
+  if (hosted == nullptr || hosted->state != State::failed || partitions_.is_stopping()) return;
+  hosted->state = State::opening;
+  partitions_.operations().begin();
+  begin_now_or_later(id);
+}
+
 void ReplicaOpener::begin_now_or_later(TopicPartition id) {
   if (std::exchange(turn_, reactor_.now()) != reactor_.now()) begun_ = 0;
   if (due_.empty() && begun_ < begun_per_turn) {
@@ -83,6 +91,8 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
       misplaced_.push_back({hosted.assignment.partition, directory});
   }
   notify_waiters(hosted);
+  if (state == State::failed && hosted.partition->integrity.failed_to_open)
+    partitions_.report_suspect(hosted.assignment.partition, no_offset);
   if (state == State::no_space && !is_cancelled && !retrying_) {
     retrying_ = true;
     tasks_.spawn(retry());

@@ -23,6 +23,9 @@ class ReplicaOpener {
   // Starts opening a newly assigned replica. A burst is spread over loop iterations in call order (rule L1).
   void begin(HostedPartition& hosted);
 
+  // Does nothing unless the replica is in the `failed` state.
+  void reopen(const TopicPartition& id);
+
   // Opens the log without queueing. Pass the result to end().
   io::Task<HostedPartition::State> open_log(HostedPartition& hosted) { return log_opener_.open(hosted); }
   // Enters `state`, applies the pending assignment or removal, and ends one of HostedPartitions::operations().

@@ -257,6 +257,7 @@ class LogStore final : private io::TurnEndHook {
   };
   friend class LogLoader;
   friend class CompactionPass;
+  friend class SegmentAccess;
 
   // Appending and group commit: log_store.cc, log_commit.cc.
   void at_turn_end() override;
