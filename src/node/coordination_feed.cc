@@ -21,6 +21,14 @@ engine::CoordinationSettings coordination_settings(const configs::ConfigMap& bro
   settings.transactions.transactions = txn::txn_settings(broker);
   settings.transactions.load_buffer_bytes =
       static_cast<std::size_t>(config.int32("transaction.state.log.load.buffer.size"));
+  engine::ShareCoordination& shares = settings.shares;
+  const auto time = [&config](const char* key) { return Duration::from_ms(config.integer(key)); };
+  shares.state.updates_per_snapshot = config.int32("share.coordinator.snapshot.update.records.per.snapshot");
+  shares.state.cold_snapshot_interval = time("share.coordinator.cold.partition.snapshot.interval.ms");
+  shares.state.prune_interval = time("share.coordinator.state.topic.prune.interval.ms");
+  shares.log.codec = static_cast<records::Codec>(config.int32("share.coordinator.state.topic.compression.codec"));
+  shares.log.commit_timeout = time("share.coordinator.write.timeout.ms");
+  shares.load_buffer_bytes = static_cast<std::size_t>(config.int32("share.coordinator.load.buffer.size"));
   return settings;
 }
 

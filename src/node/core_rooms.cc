@@ -8,6 +8,7 @@
 #include "node/access_control.h"
 #include "node/follower_settings.h"
 #include "node/listening.h"
+#include "protocol/api/internal_topics.h"
 
 namespace highwater::node {
 namespace {
@@ -48,6 +49,8 @@ CoreRooms::CoreRooms(CoreDeps deps)
                                      broker_context(deps_.settings, "GroupCoordinator")),
                      deps_.log.named("kafka.coordinator.transaction.TransactionCoordinator",
                                      broker_context(deps_.settings, "TransactionCoordinator")),
+                     deps_.log.named("org.apache.kafka.coordinator.share.ShareCoordinatorService",
+                                     broker_context(deps_.settings, "ShareCoordinator")),
                      deps_.settings.node_id},
                     coordination_settings(deps_.settings.text)) {}
 
@@ -57,6 +60,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   controller_.emplace(deps_.cores, deps_.self, quorum.router());
   producer_ids_.emplace(reactor_, *controller_);
   open_doors_of_transactions(hosts);
+  connect_share_state(hosts);
   in_sync_changes_.emplace(engine::InSyncChanges::Deps{
       reactor_, *controller_, host_,
       deps_.log.named("kafka.server.AlterPartitionManager", broker_context(deps_.settings, "AlterPartitionManager"))});
@@ -115,6 +119,17 @@ void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {
   doors_.txn_writes = &*txn_writes_;
 }
 
+void CoreRooms::connect_share_state(const Hosts& hosts) {
+  share_state_.emplace(deps_.cores, deps_.self, hosts.coordination, publisher_.image());
+  const auto create_topic = [this] { topic_creation_->ask_for_state_topic(api::share_group_state_topic); };
+  share_persister_.emplace(
+      engine::ShareStateClient::Deps{reactor_, *share_state_, publisher_.image(), create_topic, deps_.settings.node_id,
+                                     deps_.settings.inter_broker_listener_name, deps_.security.inter_broker()});
+  coordination_.use_share_persister(*share_persister_);
+  doors_.share_state = &*share_state_;
+  doors_.share_persister = &*share_persister_;
+}
+
 Result<void> CoreRooms::listen(const std::vector<configs::Endpoint>& endpoints) {
   server::ServerOptions options =
       server_options(deps_.settings, deps_.security, deps_.connections, endpoints, deps_.cores.count());
@@ -150,6 +165,7 @@ void CoreRooms::serve(engine::ProducerIdOwner owner) {
 io::Task<void> CoreRooms::stop_serving() {
   // Members that wait for the others of their group would keep their connections open to the last moment.
   coordination_.stop();
+  if (share_persister_) share_persister_->stop();
   if (server_) co_await server_->stop();
 }
 

@@ -11,6 +11,7 @@
 #include "engine/coordination/coordination_host.h"
 #include "engine/coordination/group_door.h"
 #include "engine/coordination/markers.h"
+#include "engine/coordination/share_state_client.h"
 #include "engine/coordination/txn_door.h"
 #include "engine/coordination/txn_peers.h"
 #include "engine/coordination/txn_writes.h"
@@ -96,6 +97,7 @@ class CoreRooms {
 
  private:
   void open_doors_of_transactions(const Hosts& hosts);
+  void connect_share_state(const Hosts& hosts);
 
   CoreDeps deps_;
   io::Reactor& reactor_;
@@ -110,6 +112,8 @@ class CoreRooms {
   std::optional<engine::Markers> markers_;
   std::optional<engine::TxnDoor> transactions_;
   std::optional<engine::TxnWrites> txn_writes_;
+  std::optional<engine::ShareStateRouter> share_state_;
+  std::optional<engine::ShareStateClient> share_persister_;
   std::optional<engine::InSyncChanges> in_sync_changes_;
   std::optional<engine::Fetcher> fetcher_;
   std::optional<server::FetchSessions> fetch_sessions_;

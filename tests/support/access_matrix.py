@@ -108,6 +108,11 @@ def transaction_cases(topic_id: bytes) -> Iterator[Case]:
     yield Case("ListTransactions", {}, [transaction(Op.DESCRIBE)], code=0)
 
 
+def share_state_cases(topic_id: bytes) -> Iterator[Case]:
+    for api in ("InitializeShareGroupState", "ReadShareGroupState", "WriteShareGroupState", "ReadShareGroupStateSummary", "DeleteShareGroupState"):
+        yield Case(api, {"GroupId": "state", "Topics": topics(topic_id, {})}, [on_cluster(Op.CLUSTER_ACTION)])
+
+
 def config_cases() -> Iterator[Case]:
     for kind, name, key, right in ((2, TOPIC, "retention.ms", topic), (32, GROUP, "consumer.session.timeout.ms", group),
                                    (4, "", "max.connections", on_cluster), (16, "metrics", "interval.ms", on_cluster)):
@@ -201,7 +206,7 @@ class Matrix:
         succeed(admin, 8, 8, {"GroupId": GROUP, "Topics": topics(topic_id, {"CommittedOffset": 1})})
         succeed(admin, 22, 4, {"TransactionalId": TRANSACTION, "TransactionTimeoutMs": 60_000})
         self.cases = [*log_cases(topic_id), *group_cases(topic_id), *transaction_cases(topic_id), *config_cases(), *cluster_cases(topic_id),
-                      *topic_cases(topic_id)]
+                      *share_state_cases(topic_id), *topic_cases(topic_id)]
 
     def state(self, admin: Speaker) -> list[Any]:
         """Everything that a case could change."""

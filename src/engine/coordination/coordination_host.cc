@@ -23,6 +23,7 @@ void CoordinationHost::stop() {
   deps_.host.set_leadership_listener(nullptr);
   groups_.clear();
   transactions_.clear();
+  shares_.clear();
   requests_.release_all();
 }
 
@@ -49,11 +50,14 @@ TxnCoordinator* CoordinationHost::find_transactions(const TopicPartition& partit
   return find_in(transactions_, partition);
 }
 
+ShareCoordinator* CoordinationHost::find_shares(const TopicPartition& partition) { return find_in(shares_, partition); }
+
 // Only a partition's first leader counts: after a failover the load may take long, and clients expect to retry.
 bool CoordinationHost::is_starting(const TopicPartition& partition) {
   if (stopped_) return false;
   const Coordinator* coordinator = find_groups(partition);
   if (coordinator == nullptr) coordinator = find_transactions(partition);
+  if (coordinator == nullptr) coordinator = find_shares(partition);
   if (coordinator != nullptr && !coordinator->is_in_first_load()) return false;
   const metadata::TopicImage* topic = deps_.publisher.image()->find_topic(partition.topic_id);
   if (topic == nullptr) return true;  // the core that routed the request has newer metadata
@@ -82,18 +86,24 @@ void CoordinationHost::on_leading(Partition& partition) {
     if (!is_kept(transactions, partition))
       transactions =
           std::make_unique<TxnCoordinator>(deps_of(deps_.of_transactions), settings_.transactions, help_, partition);
+  } else if (identity.topic == api::share_group_state_topic) {
+    std::unique_ptr<ShareCoordinator>& shares = shares_[identity.id];
+    if (!is_kept(shares, partition))
+      shares = std::make_unique<ShareCoordinator>(deps_of(deps_.of_shares), settings_.shares, partition);
   }
 }
 
 void CoordinationHost::on_not_leading(Partition& partition) {
   groups_.erase(partition.identity().id);
   transactions_.erase(partition.identity().id);
+  shares_.erase(partition.identity().id);
 }
 
 void CoordinationHost::on_image(const metadata::ImageHandle& /*image*/, const metadata::MetadataDelta& delta) {
   if (delta.empty()) return;
   for (const auto& [id, coordinator] : groups_) coordinator->on_image();
   for (const auto& [id, coordinator] : transactions_) coordinator->on_image();
+  for (const auto& [id, coordinator] : shares_) coordinator->on_image();
 }
 
 }  // namespace highwater::engine

@@ -1,6 +1,6 @@
-// The coordinators of one core: one for each partition of `__consumer_offsets` and of `__transaction_state` that this
-// core leads. The host is made before partitions are assigned, and used on its core only: other cores reach its
-// coordinators through GroupDoor and TxnDoor.
+// The coordinators of one core: one for each partition of `__consumer_offsets`, `__transaction_state` and
+// `__share_group_state` that this core leads. The host is made before partitions are assigned, and used on its core
+// only: other cores reach its coordinators through GroupDoor, TxnDoor and ShareStateRouter.
 #pragma once
 
 #include <map>
@@ -8,6 +8,7 @@
 
 #include "engine/coordination/group_coordinator.h"
 #include "engine/coordination/held_requests.h"
+#include "engine/coordination/share_coordinator.h"
 #include "engine/coordination/txn_coordinator.h"
 #include "engine/metadata_log/metadata_publisher.h"
 #include "engine/replica_manager/replica_manager.h"
@@ -19,6 +20,7 @@ class SharePersister;
 struct CoordinationSettings {
   GroupCoordination groups;
   TxnCoordination transactions;
+  ShareCoordination shares;
 };
 
 class CoordinationHost final : public LeadershipListener, public MetadataListener {
@@ -30,6 +32,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
     MetadataPublisher& publisher;
     Logger of_groups;
     Logger of_transactions;
+    Logger of_shares;
     NodeId node_id;
   };
   CoordinationHost(Deps deps, CoordinationSettings settings);
@@ -43,6 +46,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   // Null when this core coordinates none of the groups, or transactional ids, of that partition.
   GroupCoordinator* find_groups(const TopicPartition& partition);
   TxnCoordinator* find_transactions(const TopicPartition& partition);
+  ShareCoordinator* find_shares(const TopicPartition& partition);
   const auto& group_coordinators() const { return groups_; }
   // Client requests pass through here before they look for their coordinator.
   HeldRequests& requests() { return requests_; }
@@ -65,6 +69,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   Deadlines deadlines_;
   std::map<TopicPartition, std::unique_ptr<GroupCoordinator>> groups_;
   std::map<TopicPartition, std::unique_ptr<TxnCoordinator>> transactions_;
+  std::map<TopicPartition, std::unique_ptr<ShareCoordinator>> shares_;
   bool stopped_ = false;
   HeldRequests requests_;
 };

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "engine/coordination/broker_channel.h"
 #include "link/call.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"
@@ -46,12 +47,7 @@ TxnPeers::TxnPeers(io::Reactor& reactor, const metadata::ImageHandle& image, Opt
              [this](NodeId node, std::vector<JoinQuery> queries) { return send_joins(node, std::move(queries)); }) {}
 
 io::Task<link::Peers::Dialled> TxnPeers::dial(NodeId node) {
-  const metadata::BrokerImage* const broker = image_->find_broker(node);
-  const metadata::ListenerImage* const place = broker == nullptr ? nullptr : broker->find_listener(options_.listener);
-  if (place == nullptr) co_return std::unexpected(link::LinkError::unreachable);
-  peers_.place(node, options_.listener, {place->host, place->port});
-  auto dialled = co_await peers_.channel(node, options_.listener);
-  co_return dialled;
+  return broker_channel(peers_, image_, options_.listener, node);
 }
 
 io::Task<std::vector<PartitionErrors>> TxnPeers::send_markers(NodeId node, std::vector<MarkerTask> tasks) {

@@ -30,6 +30,11 @@ enum class KeyType : std::int8_t { group = 0, transaction = 1, share = 2 };
 
 bool is_known(KeyType type) { return type >= KeyType::group && type <= KeyType::share; }
 
+std::string_view state_topic_of(KeyType type) {
+  if (type == KeyType::share) return api::share_group_state_topic;
+  return type == KeyType::transaction ? api::transaction_state_topic : api::group_offsets_topic;
+}
+
 Coordinator nobody(const wire::Text& key, ErrorCode error) {
   Coordinator answer;
   answer.key = key;
@@ -63,7 +68,7 @@ ErrorCode check(KeyType type, std::string_view key, const RequestContext& contex
       if (!api::find_coordinator_knows_share_groups(context.version())) return ErrorCode::invalid_request;
       if (!context.allows(Operation::cluster_action, Resource::cluster, cluster_resource))
         return ErrorCode::cluster_authorization_failed;
-      return is_share_key(key) ? ErrorCode::coordinator_not_available : ErrorCode::invalid_request;
+      return is_share_key(key) ? ErrorCode::none : ErrorCode::invalid_request;
   }
   return ErrorCode::invalid_request;
 }
@@ -113,8 +118,7 @@ io::Task<FindCoordinatorResponse> find_coordinator(const FindCoordinatorRequest&
     errors.push_back(check(type, key.view(), context));
     asks_for_any |= errors.back() == ErrorCode::none;
   }
-  const std::string_view state_topic =
-      type == KeyType::transaction ? api::transaction_state_topic : api::group_offsets_topic;
+  const std::string_view state_topic = state_topic_of(type);
   // The first to ask for a group, or a transactional id, waits for the topic that will keep it.
   if (asks_for_any && context.image->find_topic(state_topic) == nullptr) {
     const std::vector<std::string> topic{std::string(state_topic)};

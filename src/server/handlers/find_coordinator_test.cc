@@ -89,11 +89,11 @@ TEST_CASE("a transactional id has a coordinator as a group has") {
   CHECK(find(asking, "tx", transaction).node_id == 1);
 }
 
-TEST_CASE("nobody coordinates share groups yet") {
-  Asking asking(offsets_topic());
-  const auto not_available = api::wire_code(ErrorCode::coordinator_not_available);
+TEST_CASE("a share partition has a coordinator, and malformed keys have none") {
+  constexpr Uuid id = Uuid::from_halves(8, 3);
+  Asking asking({asking::topic(api::share_group_state_topic, id), asking::partition(id, 0, 1)});
   const auto invalid = api::wire_code(ErrorCode::invalid_request);
-  CHECK(find(asking, "g:AAAAAAAAAAcAAAAAAAAAAQ:3", share).error_code == not_available);
+  CHECK(find(asking, "g:AAAAAAAAAAcAAAAAAAAAAQ:3", share).node_id == 1);
   for (const std::string_view key : {"", "g", "g:3", "g:no id:3", "g:AAAAAAAAAAcAAAAAAAAAAQ:x", ":::"})
     CHECK(find(asking, key, share).error_code == invalid);
   for (const std::int8_t nonsense : {std::int8_t{-1}, std::int8_t{3}}) {

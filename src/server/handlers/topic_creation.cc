@@ -46,6 +46,11 @@ io::Future<io::Done> TopicCreation::ask_for(const std::vector<std::string>& topi
   return std::move(future);
 }
 
+void TopicCreation::ask_for_state_topic(std::string_view topic) {
+  if (!asked_for_.emplace(topic).second) return;
+  tasks_.spawn(create({std::string(topic)}, {.deadline = reactor_.now() + settings_.network.request_timeout}));
+}
+
 void TopicCreation::tell(std::uint64_t waiter) {
   const auto found = waiters_.find(waiter);
   if (found == waiters_.end()) return;

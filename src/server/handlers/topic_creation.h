@@ -38,6 +38,8 @@ class TopicCreation {
   // Asks the controller for those of `topics` that are not asked for already. Names must be valid. Ready when these
   // were made or refused, or wait_max is over: a look at the metadata tells.
   io::Future<io::Done> ask_for(const std::vector<std::string>& topics, const RequestContext& context);
+  // Begins to create the topic of a coordinator for this broker itself, unless that is under way.
+  void ask_for_state_topic(std::string_view topic);
 
  private:
   static constexpr Duration wait_max = Duration::from_ms(500);

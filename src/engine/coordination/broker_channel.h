@@ -1,0 +1,16 @@
+// A connection to another broker, at the address that the metadata gives for a listener.
+#pragma once
+
+#include <string>
+
+#include "io/task.h"
+#include "link/peers.h"
+#include "machines/metadata/image.h"
+
+namespace highwater::engine {
+
+// The arguments must outlive the task.
+io::Task<link::Peers::Dialled> broker_channel(link::Peers& peers, const metadata::ImageHandle& image,
+                                              const std::string& listener, NodeId node);
+
+}  // namespace highwater::engine

@@ -1,0 +1,24 @@
+// Sends operations on share partitions to the share coordinator of another broker, as Kafka's requests 83 to 87.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "io/reactor.h"
+#include "io/task.h"
+#include "link/channel.h"
+#include "machines/share_state/operations.h"
+
+namespace highwater::engine {
+
+struct ShareStateCall {
+  share_state::Key key;
+  share_state::Operation operation;
+};
+
+// Returns one outcome per call, NETWORK_EXCEPTION where no response came. Calls of one kind and group share a request.
+io::Task<std::vector<share_state::Outcome>> send_share_state_calls(io::Reactor& reactor,
+                                                                   std::shared_ptr<link::Channel> channel,
+                                                                   std::vector<ShareStateCall> calls);
+
+}  // namespace highwater::engine
