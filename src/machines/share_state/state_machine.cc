@@ -33,6 +33,9 @@ Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now)
   if (old != nullptr && is_fenced(initialize.state_epoch, old->highest_state_epoch))
     return refused(ErrorCode::fenced_state_epoch);
   if (!exists(key.partition)) return refused(ErrorCode::unknown_topic_or_partition);
+  // A delayed retry must not discard what was acknowledged since the first attempt.
+  const bool is_repeated = old != nullptr && initialize.state_epoch != -1 && initialize.state_epoch == old->state_epoch;
+  if (is_repeated && initialize.start_offset == -1) return {};
   if (key.group.size() > group_bytes_max)
     return invalid(fmt::format("A group id has at most {} bytes.", group_bytes_max));
   if (old == nullptr && count_ >= share_partitions_max)

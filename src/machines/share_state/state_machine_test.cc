@@ -152,6 +152,14 @@ TEST_CASE("only Initialize lowers the start offset") {
   CHECK(shard.apply(Read{}).batches.empty());
 }
 
+TEST_CASE("a repeated Initialize keeps the progress made since the first") {
+  Shard shard;
+  shard.apply(Initialize{1, -1});
+  shard.apply(Write{.start_offset = 20});
+  CHECK(shard.apply(Initialize{1, -1}).error == ErrorCode::none);
+  CHECK(shard.apply(Read{}).start_offset == 20);
+}
+
 TEST_CASE("invalid ranges and too many ranges change nothing") {
   Shard shard;
   shard.apply(Initialize{1, 0});
