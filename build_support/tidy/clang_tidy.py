@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""clang_tidy.py BUILD: runs clang-tidy on every translation unit of a built tree, tests included.
+"""clang_tidy.py BUILD: runs clang-tidy on every translation unit of a tree whose generated sources exist, tests included.
 
-The files in unlinted.txt are older than the check and exempt. A unit that passed is skipped until its object is rebuilt.
+The files in unlinted.txt are older than the check and exempt. A unit that passed is skipped until its input changes.
 """
 
 import json
@@ -12,8 +12,13 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
+from hashlib import sha256
+from itertools import pairwise
 from pathlib import Path
 
+PROGRAM = "clang-tidy-22"  # unlike 19, it does not analyze system headers
+PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "highwater" / PROGRAM
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 SETTINGS = [ROOT / ".clang-tidy", HERE / "unlinted.txt"]
@@ -30,19 +35,45 @@ def sources_of(unit: Path) -> list[Path]:
     return [(unit.parent / name).resolve() for name in re.findall(r'#include "(.*)"', unit.read_text())]
 
 
+def parser_flags(command: str) -> list[str]:
+    """Leaves out code generation, warnings and the precompiled header, which belongs to the compiler's version."""
+    words = shlex.split(command)
+    return ["-w", *(word for before, word in pairwise(words) if re.match(r"-(I|D|isystem|std=|pthread)", word) or before == "-isystem")]
+
+
+@cache
+def scan(path: Path, folders: tuple[Path, ...]) -> tuple[str, list[Path]]:
+    """Returns the hash of a file and those of its includes that are beside it or in the folders."""
+    text = path.read_text()
+    names = re.findall(r'(?m)^#\s*include ["<](.+)[">]', text)
+    candidates = [folder / name for name in names for folder in (path.parent, *folders)]
+    return sha256(text.encode()).hexdigest(), [found.resolve() for found in candidates if found.is_file()]
+
+
+def fingerprint(unit: Path, flags: list[str]) -> str:
+    """Covers all input except system headers, and is the same in every clone."""
+    folders = tuple(Path(flag[2:]) for flag in flags if flag.startswith(f"-I{ROOT}"))
+    hashes: dict[Path, str] = {}
+    pending = [unit, *SETTINGS]
+    while pending:
+        if (path := pending.pop()) not in hashes:
+            hashes[path], includes = scan(path, folders)
+            pending += includes
+    return sha256(" ".join([*flags, *hashes.values()]).replace(str(ROOT), "").encode()).hexdigest()
+
+
 def lint(build: Path, entry: dict[str, str]) -> list[str]:
     """Returns the findings of one entry of compile_commands.json."""
-    words = shlex.split(entry["command"])
-    target = build / words[words.index("-o") + 1]
-    stamp = target.with_suffix(".tidy")
-    if stamp.exists() and target.exists() and all(path.stat().st_mtime < stamp.stat().st_mtime for path in [target, *SETTINGS]):
+    flags = parser_flags(entry["command"])
+    stamp = PASSED / fingerprint(Path(entry["file"]), flags)
+    if stamp.exists():
         return []
-    done = subprocess.run(["clang-tidy-19", "--quiet", "-p", str(build), entry["file"]], capture_output=True, text=True)
+    done = subprocess.run([PROGRAM, "--quiet", entry["file"], "--", *flags], cwd=build, capture_output=True, text=True)
     errors = re.findall(r"(?m)^(.+?)(:\d+:\d+: error: .*)$", done.stdout)
     if done.returncode != 0 and not errors:
         return [f"{entry['file']}: {done.stdout}{done.stderr}"]
     findings = [f"{path}{text}" for name, text in errors if (path := (build / name).resolve()) not in EXEMPT]
-    if not findings and target.exists():
+    if not findings:
         stamp.touch()
     return findings
 
@@ -51,6 +82,7 @@ def main() -> int:
     build, started = Path(sys.argv[1]).resolve(), time.monotonic()
     entries = {entry["file"]: entry for entry in json.loads((build / "compile_commands.json").read_text())}
     units = [entry for file, entry in entries.items() if any(map(is_linted, sources_of(Path(file))))]
+    PASSED.mkdir(parents=True, exist_ok=True)
     reported: set[str] = set()
     with ThreadPoolExecutor(int(os.environ.get("JOBS") or len(os.sched_getaffinity(0)))) as pool:
         for findings in pool.map(lambda entry: lint(build, entry), units):

@@ -73,7 +73,7 @@ class Format(unittest.TestCase):
 
     def test_clang_tidy_refuses_a_use_after_move(self):
         fixture = os.path.join(HERE, "fixtures", "clang_tidy", "use_after_move.cc")
-        run = subprocess.run(["clang-tidy-19", "--quiet", "--config-file=" + os.path.join(HERE, "..", "..", ".clang-tidy"), fixture,
+        run = subprocess.run(["clang-tidy-22", "--quiet", "--config-file=" + os.path.join(HERE, "..", "..", ".clang-tidy"), fixture,
                               "--", "-std=c++23"], capture_output=True, text=True)
         self.assertNotEqual(0, run.returncode)
         self.assertIn("bugprone-use-after-move", run.stdout)
