@@ -30,6 +30,7 @@ highwater_room(machines/controller DEPS foundation/base foundation/crypto founda
 highwater_room(machines/coordination DEPS foundation/base foundation/wire machines/metadata)
 highwater_room(machines/share_state DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
   machines/metadata machines/coordination)
+highwater_room(machines/share DEPS foundation/base protocol/api machines/configs machines/metadata machines/share_state)
 highwater_room(machines/txn DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs machines/metadata
   machines/coordination)
 highwater_room(machines/group DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
@@ -77,11 +78,13 @@ highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/message
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
   machines/coordination machines/group machines/share_state machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
   TEST_DEPS io/sim engine/test_node)
+highwater_room(engine/share DEPS foundation/base foundation/metrics protocol/api protocol/records machines/log machines/share
+  machines/share_state io engine/routing engine/replica_manager TEST_DEPS io/sim engine/test_node)
 highwater_room(server/network DEPS auth/server foundation/metrics foundation/base foundation/wire protocol/api protocol/messages machines/metadata
   machines/quota machines/access machines/controller io engine/routing engine/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
-  machines/metadata machines/controller machines/txn io engine/replica_manager engine/membership engine/coordination server/network
+  machines/metadata machines/controller machines/txn io engine/replica_manager engine/membership engine/coordination engine/share server/network
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)

@@ -15,6 +15,7 @@ class MetadataPublisher;
 class Quorum;
 class Repairer;
 class ReplicaManager;
+class SharePartitions;
 }  // namespace highwater::engine
 namespace highwater::server {
 class FetchSessions;
@@ -31,6 +32,7 @@ struct CoreComponents {
   const engine::CoordinationHost* coordination = nullptr;
   const engine::Fetcher* fetcher = nullptr;
   const server::FetchSessions* fetch_sessions = nullptr;
+  const engine::SharePartitions* shares = nullptr;
   const engine::Repairer* repairer = nullptr;
 };
 

@@ -128,6 +128,10 @@ void CoreRooms::connect_share_state(const Hosts& hosts) {
   coordination_.use_share_persister(*share_persister_);
   doors_.share_state = &*share_state_;
   doors_.share_persister = &*share_persister_;
+  share_partitions_.emplace(engine::SharePartitions::Deps{
+      deps_.cores, deps_.self, hosts.shares, publisher_.image(), host_, *partitions_, *share_persister_,
+      deps_.log.named("kafka.server.share.SharePartition", broker_context(deps_.settings, "SharePartition"))});
+  doors_.share_partitions = &*share_partitions_;
 }
 
 Result<void> CoreRooms::listen(const std::vector<configs::Endpoint>& endpoints) {

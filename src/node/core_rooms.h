@@ -23,6 +23,7 @@
 #include "engine/replica_manager/partition_router.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
+#include "engine/share/share_partitions.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
 #include "machines/configs/broker_settings.h"
@@ -78,6 +79,7 @@ class CoreRooms {
   struct Hosts {
     std::vector<engine::ReplicaManager*> partitions;
     std::vector<engine::CoordinationHost*> coordination;
+    std::shared_ptr<engine::ShareNode> shares;
   };
   // The quorum runs and the metadata is here: the doors open.
   void open_doors(engine::Quorum& quorum, const Hosts& hosts, std::string cluster_id);
@@ -89,7 +91,7 @@ class CoreRooms {
   io::Task<void> load(std::vector<engine::FoundLog> found);
   void serve(engine::ProducerIdOwner owner);
   CoreComponents components() const {
-    return {&reactor_, {&*server_}, &host_, &coordination_, &*fetcher_, &*fetch_sessions_};
+    return {&reactor_, {&*server_}, &host_, &coordination_, &*fetcher_, &*fetch_sessions_, &*share_partitions_};
   }
 
   io::Task<void> stop_serving();
@@ -114,6 +116,7 @@ class CoreRooms {
   std::optional<engine::TxnWrites> txn_writes_;
   std::optional<engine::ShareStateRouter> share_state_;
   std::optional<engine::ShareStateClient> share_persister_;
+  std::optional<engine::SharePartitions> share_partitions_;
   std::optional<engine::InSyncChanges> in_sync_changes_;
   std::optional<engine::Fetcher> fetcher_;
   std::optional<server::FetchSessions> fetch_sessions_;

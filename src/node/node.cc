@@ -13,6 +13,7 @@
 #include "engine/metadata_log/meta_properties.h"
 #include "engine/quorum/quorum.h"
 #include "engine/replica_manager/partition_owner.h"
+#include "engine/share/share_node.h"
 #include "node/access_control.h"
 #include "node/certificate_reloader.h"
 #include "node/checkpoints.h"
@@ -351,6 +352,7 @@ void Node::Body::note_bound(const std::vector<server::Server::Bound>& bound) {
 io::Task<Result<void>> Node::Body::listen() {
   std::vector<configs::Endpoint> endpoints = endpoints_of(settings, server::ListenerKind::broker);
   CoreRooms::Hosts hosts;
+  hosts.shares = std::make_shared<engine::ShareNode>(cores, settings.text);
   for (const auto& core_rooms : rooms) {
     hosts.partitions.push_back(&core_rooms->host());
     hosts.coordination.push_back(&core_rooms->coordination());

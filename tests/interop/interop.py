@@ -37,6 +37,7 @@ import mixed_quorum  # noqa: E402
 import old_broker as old_brokers  # noqa: E402
 import raised_quorum  # noqa: E402
 import rolling_takeover  # noqa: E402
+import share_queue  # noqa: E402
 import shared_group  # noqa: E402
 import takeover  # noqa: E402
 import tools  # noqa: E402
@@ -330,6 +331,7 @@ def run_alone(arguments, apache, folder):
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("words", count_words),
+        ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),
         ("lines", copy_lines),
     )
     for name, work in checks:

@@ -113,6 +113,13 @@ def share_state_cases(topic_id: bytes) -> Iterator[Case]:
         yield Case(api, {"GroupId": "state", "Topics": topics(topic_id, {})}, [on_cluster(Op.CLUSTER_ACTION)])
 
 
+def share_partition_cases(topic_id: bytes) -> Iterator[Case]:
+    member = {"GroupId": GROUP, "MemberId": "m"}
+    yield Case("ShareFetch", member | {"Topics": topics(topic_id, {})}, [group(Op.READ), topic(Op.READ)])
+    # A member without a session gets no further than its group. tests/blackbox/share_fetch_test.py covers the right on the topic.
+    yield Case("ShareAcknowledge", member | {"Topics": topics(topic_id, {})}, [group(Op.READ)])
+
+
 def config_cases() -> Iterator[Case]:
     for kind, name, key, right in ((2, TOPIC, "retention.ms", topic), (32, GROUP, "consumer.session.timeout.ms", group),
                                    (4, "", "max.connections", on_cluster), (16, "metrics", "interval.ms", on_cluster)):
@@ -206,7 +213,7 @@ class Matrix:
         succeed(admin, 8, 8, {"GroupId": GROUP, "Topics": topics(topic_id, {"CommittedOffset": 1})})
         succeed(admin, 22, 4, {"TransactionalId": TRANSACTION, "TransactionTimeoutMs": 60_000})
         self.cases = [*log_cases(topic_id), *group_cases(topic_id), *transaction_cases(topic_id), *config_cases(), *cluster_cases(topic_id),
-                      *share_state_cases(topic_id), *topic_cases(topic_id)]
+                      *share_state_cases(topic_id), *share_partition_cases(topic_id), *topic_cases(topic_id)]
 
     def state(self, admin: Speaker) -> list[Any]:
         """Everything that a case could change."""

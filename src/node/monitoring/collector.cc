@@ -8,6 +8,9 @@
 #include "engine/fetcher/fetcher.h"
 #include "engine/partition/hosted_partitions.h"
 #include "engine/quorum/quorum.h"
+#include "engine/share/share_leader.h"
+#include "engine/share/share_node.h"
+#include "engine/share/share_partitions.h"
 #include "foundation/metrics/process.h"
 #include "node/partition_alerts.h"
 #include "server/handlers/fetch_sessions.h"
@@ -55,6 +58,16 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.replication_bytes_in += core.fetcher->counters().copied_bytes;
   out.fetch_sessions += core.fetch_sessions->size();
   out.fetch_session_evictions += core.fetch_sessions->evictions();
+  out.shares += core.shares->leader().counters();
+  out.share_sessions = core.shares->node().sample();
+}
+
+std::size_t add_share_partition(const share_state::Key& key, const engine::ShareDriver& driver, Snapshot& out) {
+  const std::size_t label_bytes = 3 * (key.group.size() + 2 * series_overhead_bytes);
+  if (out.group_label_bytes + label_bytes > group_label_bytes_max) return 1;
+  out.group_label_bytes += label_bytes;
+  out.share_partitions.push_back({key.group, key.partition, driver.sample()});
+  return 1;
 }
 
 void add_connection(const server::Connection& connection, Snapshot& out) {
@@ -194,10 +207,16 @@ bool Collector::copy_server(io::Reactor& reactor, const server::Server& source, 
 
 bool Collector::copy_replicas(const CoreComponents& core, Snapshot& out) {
   std::optional<TopicPartition> next;
-  return caller_.repeat(*core.reactor, [&] {
+  const auto replicas = [&] {
     return visit_slice(core.replicas->hosted().all(), next,
                        [&](const auto& id, const auto& hosted) { return add_replica(id, hosted, out); });
-  });
+  };
+  std::optional<share_state::Key> next_share;
+  const auto shares = [&] {
+    return visit_slice(core.shares->leader().drivers(), next_share,
+                       [&](const auto& key, const auto& driver) { return add_share_partition(key, *driver, out); });
+  };
+  return caller_.repeat(*core.reactor, replicas) && caller_.repeat(*core.reactor, shares);
 }
 
 bool Collector::copy_groups(const CoreComponents& core, Snapshot& out) {

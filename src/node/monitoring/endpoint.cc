@@ -163,6 +163,7 @@ class HttpEndpoint final : public Endpoint {
     if (settings_.is_controller) write_controller_metrics(snapshot, io::read_wall(), out);
     if (settings_.is_broker) {
       write_broker_metrics(snapshot, settings_.node_id, out);
+      write_share_partition_metrics(snapshot, out);
       write_group_metrics(snapshot, histories_, io::read_monotonic(), out);
     }
     for (const std::string& directory : snapshot.online_directories)

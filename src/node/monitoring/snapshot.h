@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/quorum/quorum_metrics.h"
+#include "engine/share/share_metrics.h"
 #include "server/network/server_metrics.h"
 
 namespace highwater::node::monitoring {
@@ -30,6 +31,12 @@ struct GroupSample {
   std::string id;
   std::size_t members = 0;
   std::vector<Topic> topics;
+};
+
+struct SharePartitionEntry {
+  std::string group;
+  TopicPartition partition;
+  engine::SharePartitionSample sample;
 };
 
 struct ListenerSample : server::ListenerCounters {
@@ -70,6 +77,10 @@ struct Snapshot {
   metrics::Histogram sync_latency;
   std::vector<std::string> online_directories;
   std::size_t offline_directories = 0;
+
+  engine::ShareCounters shares;
+  engine::ShareSessionSample share_sessions;
+  std::deque<SharePartitionEntry> share_partitions;
 
   std::deque<GroupSample> groups;
   std::map<std::string, std::size_t> groups_by_state;

@@ -6,6 +6,7 @@
 #include "server/handlers/authentication_handlers.h"
 #include "server/handlers/group_handlers.h"
 #include "server/handlers/quorum_handlers.h"
+#include "server/handlers/share_partition_handlers.h"
 #include "server/handlers/share_state_handlers.h"
 #include "server/handlers/txn_handlers.h"
 
@@ -14,8 +15,9 @@ namespace {
 
 std::vector<Handler> joined() {
   std::vector<Handler> all;
-  for (const auto family : {log_handlers(), cluster_handlers(), settings_handlers(), acl_handlers(), group_handlers(),
-                            txn_handlers(), share_state_handlers(), quorum_handlers(), authentication_handlers()})
+  for (const auto family :
+       {log_handlers(), cluster_handlers(), settings_handlers(), acl_handlers(), group_handlers(), txn_handlers(),
+        share_state_handlers(), share_partition_handlers(), quorum_handlers(), authentication_handlers()})
     all.insert(all.end(), family.begin(), family.end());
   std::ranges::sort(all, {}, &Handler::key);
   return all;

@@ -1,0 +1,54 @@
+#include <string>
+
+#include "node/monitoring/node_metrics.h"
+
+namespace highwater::node::monitoring {
+namespace {
+
+void write_share_traffic(const engine::ShareTraffic& traffic, Report& out) {
+  const std::string prefix = "kafka_server_brokertopicmetrics_";
+  out.meter(prefix + "totalsharefetchrequests", "Share fetches of partitions.").add(traffic.fetches);
+  out.meter(prefix + "failedsharefetchrequests", "Failed share fetches.").add(traffic.failed_fetches);
+  out.meter(prefix + "totalshareacknowledgementrequests", "Acknowledgements for partitions.")
+      .add(traffic.acknowledgements);
+  out.meter(prefix + "failedshareacknowledgementrequests", "Failed acknowledgements.")
+      .add(traffic.failed_acknowledgements);
+}
+
+void write_share_partitions(const Snapshot& node, Report& out) {
+  const std::string prefix = "kafka_server_sharepartitionmetrics_";
+  metrics::Family& records =
+      out.gauge(prefix + "inflightmessagecount", "Offsets from the start offset to the last delivered record.");
+  metrics::Family& ranges = out.gauge(prefix + "inflightbatchcount", "Ranges in which those offsets are tracked.");
+  metrics::Family& expired = out.meter(prefix + "acquisitionlocktimeout", "Records whose lock expired.");
+  for (const SharePartitionEntry& entry : node.share_partitions) {
+    const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id);
+    if (topic == nullptr) continue;
+    const metrics::Labels labels{
+        {"group", entry.group}, {"topic", topic->name}, {"partition", std::to_string(entry.partition.index)}};
+    records.add(labels, entry.sample.records_in_flight);
+    ranges.add(labels, entry.sample.ranges);
+    expired.add(labels, entry.sample.expired_locks);
+  }
+}
+
+}  // namespace
+
+void write_share_partition_metrics(const Snapshot& node, Report& out) {
+  write_share_traffic(node.shares.traffic, out);
+  write_share_partitions(node, out);
+  metrics::Family& acknowledged =
+      out.meter("kafka_server_sharegroupmetrics_recordacknowledgements", "Confirmed acknowledgements, in records.");
+  std::size_t type = 0;
+  for (const char* name : {"Accept", "Release", "Reject", "Renew"})
+    acknowledged.add({{"ackType", name}}, node.shares.acknowledged_records.at(++type));
+  out.add_quantiles("kafka_server_sharegroupmetrics_partitionloadtimems", "Time to load a share partition.", {},
+                    node.shares.load_time);
+  const std::string prefix = "kafka_server_sharesessioncache_";
+  out.gauge(prefix + "sharesessionscount", "Open share sessions.").add(node.share_sessions.sessions);
+  out.gauge(prefix + "sharepartitionscount", "Partitions in share sessions.").add(node.share_sessions.partitions);
+  out.meter(prefix + "sharesessionevictions", "Share sessions that ended with their connection.")
+      .add(node.share_sessions.evictions);
+}
+
+}  // namespace highwater::node::monitoring

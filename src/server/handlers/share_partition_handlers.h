@@ -1,0 +1,12 @@
+// The requests of share consumers to partition leaders.
+#pragma once
+
+#include <span>
+
+#include "server/network/dispatch.h"
+
+namespace highwater::server {
+
+std::span<const Handler> share_partition_handlers();
+
+}  // namespace highwater::server
