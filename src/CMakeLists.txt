@@ -42,7 +42,7 @@ highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/m
 highwater_room(io/linux DEPS foundation/base io LIBRARIES PkgConfig::URING Threads::Threads)
 highwater_room(io/linux/identity DEPS foundation/base io LIBRARIES Threads::Threads ${CMAKE_DL_LIBS} TEST_DEPS io/linux)
 highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/identity)
-highwater_room(auth/client DEPS foundation/crypto machines/sasl io io/linux/identity auth/settings)
+highwater_room(auth/client DEPS foundation/crypto foundation/json machines/sasl io io/tls io/linux/identity auth/settings)
 highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity auth/settings)
 highwater_room(engine/routing DEPS foundation/base io)
 highwater_room(engine/storage DEPS foundation/base foundation/compress protocol/records machines/configs machines/log io

@@ -31,15 +31,15 @@ void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const met
            count, count == 1 ? "ACL is stored and does" : "ACLs are stored and do", configs::standard_authorizer);
 }
 
-server::ClientQuotas::Options quota_options(const configs::BrokerSettings& settings, server::PreciseClock clock) {
+quota::Window quota_window(const configs::BrokerSettings& settings, const std::string& prefix) {
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
-  const auto window = [&config](const std::string& prefix) {
-    const std::int64_t seconds = config.integer(prefix + ".size.seconds");
-    // A window of more than 68 years would overflow a Duration.
-    return quota::Window{std::min(config.integer(prefix + ".num"), INT32_MAX / seconds),
-                         Duration::from_seconds(seconds)};
-  };
-  return {window("quota.window"), window("controller.quota.window"), clock};
+  const std::int64_t seconds = config.integer(prefix + ".size.seconds");
+  // A window of more than 68 years would overflow a Duration.
+  return {std::min(config.integer(prefix + ".num"), INT32_MAX / seconds), Duration::from_seconds(seconds)};
+}
+
+server::ClientQuotas::Options quota_options(const configs::BrokerSettings& settings, server::PreciseClock clock) {
+  return {quota_window(settings, "quota.window"), quota_window(settings, "controller.quota.window"), clock};
 }
 
 }  // namespace highwater::node

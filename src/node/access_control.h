@@ -16,6 +16,8 @@ std::unique_ptr<server::Authorizer> make_authorizer(const configs::BrokerSetting
 void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const metadata::MetadataImage& image,
                               const Logger& log);
 
+// From the keys `prefix`.num and `prefix`.size.seconds.
+quota::Window quota_window(const configs::BrokerSettings& settings, const std::string& prefix);
 server::ClientQuotas::Options quota_options(const configs::BrokerSettings& settings, server::PreciseClock clock);
 
 }  // namespace highwater::node

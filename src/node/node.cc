@@ -14,12 +14,14 @@
 #include "engine/quorum/quorum.h"
 #include "engine/replica_manager/partition_owner.h"
 #include "engine/share/share_node.h"
+#include "machines/configs/values.h"
 #include "node/access_control.h"
 #include "node/certificate_reloader.h"
 #include "node/checkpoints.h"
 #include "node/clock_watch.h"
 #include "node/connection_feed.h"
 #include "node/controller_listeners.h"
+#include "node/cordon_reporter.h"
 #include "node/core_rooms.h"
 #include "node/directory_locks.h"
 #include "node/directory_watch.h"
@@ -27,7 +29,7 @@
 #include "node/node_log.h"
 #include "node/partition_alerts.h"
 #include "node/tiered_topics.h"
-#include "server/handlers/handlers.h"
+#include "server/handlers/served_handlers.h"
 
 namespace highwater::node {
 namespace {
@@ -83,6 +85,21 @@ bool is_own(const configs::BrokerSettings& settings, const configs::QuorumVoter&
   });
 }
 
+// Longer than 24 days is as good as never.
+Duration duration_of(const configs::BrokerSettings& settings, std::string_view key) {
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  return Duration::from_ms(std::clamp<std::int64_t>(config.integer(key), 0, INT32_MAX));
+}
+
+engine::BrokerTimes broker_times(const configs::BrokerSettings& settings) {
+  const configs::LifecycleSettings& lifecycle = settings.lifecycle;
+  engine::BrokerTimes times{lifecycle.heartbeat_interval, lifecycle.session_timeout,
+                            lifecycle.initial_registration_timeout};
+  if (!lifecycle.controlled_shutdown) times.shutdown_timeout = {};
+  times.directory_failure_timeout = duration_of(settings, "log.dir.failure.timeout.ms");
+  return times;
+}
+
 // Where this node finds other controllers; the first answer says who of them is active.
 engine::ControllerLinkOptions controller_link(const configs::BrokerSettings& settings) {
   engine::ControllerLinkOptions options;
@@ -90,6 +107,9 @@ engine::ControllerLinkOptions controller_link(const configs::BrokerSettings& set
   options.request_timeout = settings.quorum.request_timeout;
   options.retry_backoff = settings.quorum.retry_backoff;
   options.own_timeout = Duration{settings.lifecycle.session_timeout.nanoseconds / 2};
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  options.fetch_bytes_max = config.int32("controller.quorum.fetch.max.bytes");
+  options.snapshot_fetch_bytes_max = config.int32("controller.quorum.fetch.snapshot.max.bytes");
   const bool is_static = !settings.quorum.voters.empty();
   for (const auto& each : is_static ? settings.quorum.voters : settings.quorum.bootstrap_servers)
     if (!is_own(settings, each)) options.controllers.push_back({each.id, {each.host, each.port}});
@@ -123,6 +143,7 @@ struct Node::Body {
   std::optional<ControllerListeners> controller_listeners;
   std::vector<std::unique_ptr<CoreRooms>> rooms;  // by core; none on a node that is no broker
   std::optional<engine::BrokerLifecycle> lifecycle;
+  std::optional<CordonReporter> cordon_reporter;
   std::optional<Checkpoints> checkpoints;
   std::optional<PartitionAlerts> partition_alerts;
   std::optional<DirectoryWatch> directory_watch;
@@ -144,7 +165,7 @@ struct Node::Body {
         log(log_sink, "kafka.server.BrokerServer", fmt::format("[BrokerServer id={}] ", settings.node_id)),
         cores(settings.is_broker ? std::move(deps.reactors) : std::vector{deps.reactors[0]}),
         security(std::move(deps.security)),
-        handlers(server::all_handlers()),
+        handlers(server::served_handlers(settings)),
         quotas(quota_options(settings, deps.precise_clock)),
         exchange(cores),
         log_files(deps.log_files_per_core),
@@ -308,6 +329,8 @@ void Node::Body::make_quorum() {
   options.snapshots.max_interval = Duration::from_ms(settings.metadata_log.max_snapshot_interval_ms);
   options.snapshots.retention_bytes = settings.metadata_log.max_retention_bytes;
   options.snapshots.retention_ms = settings.metadata_log.max_retention_ms;
+  options.snapshot_deletion_delay = duration_of(settings, "internal.metadata.delete.delay.millis");
+  options.unstable_features = settings.unstable_feature_versions;
   options.controller = controller_settings(settings, identity.cluster_id);
   options.is_controller = settings.is_controller;
   options.joins_by_itself = settings.quorum.auto_join;
@@ -402,6 +425,7 @@ io::Task<Result<void>> Node::Body::start_broker() {
   broker.incarnation = incarnation;
   broker.listeners = broker_listeners(settings, listeners);
   broker.rack = settings.rack;
+  broker.unstable_features = settings.unstable_feature_versions;
   for (std::size_t i = 0; i < first_away(); ++i) broker.directories.push_back(log_directories[i].id);
   auto untiered = check_no_tiered_replicas(*publisher().image(), settings.node_id);
   if (!untiered) co_return untiered;
@@ -409,13 +433,16 @@ io::Task<Result<void>> Node::Body::start_broker() {
   if (!found) co_return std::unexpected(found.error());
   broker.previous_epoch = directories->previous_broker_epoch().value_or(-1);
 
+  const auto on_unreported_failure = [this] {
+    fail("no controller heard of an offline log directory within log.dir.failure.timeout.ms");
+  };
   lifecycle.emplace(
       engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), quorum->images(), quorum->status(),
                                     log.named("kafka.server.BrokerLifecycleManager",
-                                              fmt::format("[BrokerLifecycleManager id={}] ", settings.node_id))},
-      std::move(broker),
-      engine::BrokerTimes{settings.lifecycle.heartbeat_interval, settings.lifecycle.session_timeout,
-                          settings.lifecycle.initial_registration_timeout});
+                                              fmt::format("[BrokerLifecycleManager id={}] ", settings.node_id)),
+                                    on_unreported_failure},
+      std::move(broker), broker_times(settings));
+  cordon_reporter.emplace(CordonReporter::Deps{publisher(), *lifecycle, settings, *directories});
   if (given_up) lifecycle->give_up();
   auto epoch = co_await lifecycle->start();
   if (!epoch) co_return std::unexpected(epoch.error());
@@ -543,6 +570,7 @@ io::Task<Result<void>> Node::stop() {
   if (body.controller_listeners) co_await body.controller_listeners->stop();
   if (body.quorum) co_await body.quorum->stop();
   body.partition_alerts.reset();
+  body.cordon_reporter.reset();
   body.lifecycle.reset();
   body.controller_listeners.reset();
   co_await body.destroy_rooms();

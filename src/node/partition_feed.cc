@@ -5,7 +5,9 @@
 #include "engine/replica_manager/partition_owner.h"
 #include "machines/configs/dynamic_broker.h"
 #include "machines/configs/values.h"
+#include "node/access_control.h"
 #include "node/compaction_settings.h"
+#include "node/cordon_reporter.h"
 
 namespace highwater::node {
 
@@ -17,6 +19,11 @@ PartitionFeed::~PartitionFeed() {
 
 void PartitionFeed::start() {
   const metadata::ImageHandle& image = deps_.publisher.image();
+  const quota::Window window = quota_window(deps_.settings, "replication.quota.window");
+  deps_.host.leader_throttle().set_window(window);
+  deps_.host.follower_throttle().set_window(window);
+  deps_.host.move_throttle().set_window(quota_window(deps_.settings, "alter.log.dirs.replication.quota.window"));
+  deps_.host.set_cordoned(cordoned_directories(deps_.settings, *image, deps_.host.directories()));
   take_defaults(*image);
   take_brokers(*image);
   for (const auto& [id, topic] : image->topics_by_id()) take_topic(*image, topic);
@@ -26,6 +33,8 @@ void PartitionFeed::start() {
 
 void PartitionFeed::on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) {
   if (!delta.brokers().empty()) take_brokers(*image);
+  if (may_change_cordons(delta))
+    deps_.host.set_cordoned(cordoned_directories(deps_.settings, *image, deps_.host.directories()));
   const std::string self = std::to_string(deps_.settings.node_id);
   bool defaults_changed = false;
   for (const metadata::ConfigResource& resource : delta.configs())
@@ -140,6 +149,7 @@ void PartitionFeed::take_defaults(const metadata::MetadataImage& image) {
   };
   deps_.host.leader_throttle().set_rate(share_of("leader.replication.throttled.rate"));
   deps_.host.follower_throttle().set_rate(share_of("follower.replication.throttled.rate"));
+  deps_.host.move_throttle().set_rate(share_of("replica.alter.log.dirs.io.max.bytes.per.second"));
   deps_.host.set_compaction(compaction_settings(values, deps_.cores.count()));
   auto defaults = configs::topic_defaults(values);
   if (defaults) {

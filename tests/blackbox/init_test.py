@@ -19,14 +19,14 @@ class Init(NodeTest):
         return found[0]
 
     def test_each_key_is_told(self):
-        config = self.config(num_io_threads="8", log_retention_hours="100", log_flush_interval_messages="5", num_partitions="3",
+        config = self.config(num_io_threads="8", log_retention_hours="100", remote_log_reader_threads="5", num_partitions="3",
                              my_key="1", log_retention_hour="2", ssl_key_password="secret")
         done = run("init", "--from", config)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertTrue(self.line(done, "num.partitions=3").startswith("acts "))
         self.assertTrue(self.line(done, "num.io.threads=8").startswith("ignored "))
         self.assertTrue(self.line(done, "log.retention.hours=100").startswith("acts "))
-        self.assertTrue(self.line(done, "log.flush.interval.messages=5").startswith("waits "))
+        self.assertTrue(self.line(done, "remote.log.reader.threads=5").startswith("waits "))
         self.assertTrue(self.line(done, "my.key=1").startswith("ignored "))
         self.assertIn("log.retention.hours?", self.line(done, "log.retention.hour=2"))
         self.assertNotIn("secret", done.stdout + done.stderr)

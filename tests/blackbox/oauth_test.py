@@ -7,12 +7,13 @@ import unittest
 
 from sasl_harness import ACCOUNTS, SaslTest
 from certificates import Authority
-from identity_providers import OAuthProvider, SigningKey, base64url
+from identity_providers import OAuthProvider, SigningKey, base64url, openssl
 from sasl_client import SECURITY, Refused, SaslConnection, client_settings
 from waiting import PATIENCE, until
 
 MECHANISMS = {"PLAIN": ACCOUNTS, "OAUTHBEARER": {}}
 KEYS_URL, TOKEN_URL = "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.token.endpoint.url"
+BEARER_GRANT = {"sasl.oauthbearer.jwt.retriever.class": f"{SECURITY}.oauthbearer.JwtBearerJwtRetriever"}
 
 
 class OAuth(SaslTest):
@@ -116,6 +117,56 @@ class OAuth(SaslTest):
         own = {"OAUTHBEARER": {"clientId": "node", "clientSecret": "node-secret"}}
         self.start_pair(own, own, self.settings | {TOKEN_URL: f"{self.provider.url}/token", "sasl.oauthbearer.clock.skew.seconds": 1})
         self.produce_steadily(self.client(), 7, retries=100)
+
+    def assertion(self, **keys):
+        return {TOKEN_URL: f"{self.provider.url}/token"} | {f"sasl.oauthbearer.assertion.{key.replace('_', '.')}": value for key, value in keys.items()}
+
+    def client_key(self, algorithm):
+        self.provider.client_keys.append(SigningKey(self.folder, f"client-{algorithm}", algorithm))
+        return self.provider.client_keys[-1]
+
+    def test_nodes_log_in_with_a_signed_assertion(self):
+        own = {"OAUTHBEARER": {"clientId": "node"}}
+        assertion = self.assertion(private_key_file=self.client_key("RS256").path, claim_iss="cluster", claim_sub="node", claim_aud="provider")
+        self.start_pair(own, own, self.settings | assertion)
+        self.tool("topics", self.client(), "--create", "--topic", "copied", "--replication-factor", "2")
+        form, header, claims = self.provider.assertions[0]
+        self.assertEqual(form, {"grant_type": "client_credentials", "client_id": "node",
+                                "client_assertion_type": "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"})
+        self.assertEqual(header, {"alg": "RS256", "typ": "JWT"})
+        now = claims["iat"]
+        self.assertAlmostEqual(now, time.time(), delta=2 * PATIENCE)
+        self.assertEqual(claims, {"iss": "cluster", "sub": "node", "aud": "provider", "iat": now, "exp": now + 300, "nbf": now - 60})
+
+    def test_the_bearer_grant_with_an_encrypted_key_and_a_template(self):
+        self.start(MECHANISMS, self.settings)
+        encrypted = openssl("pkcs8", "-topk8", "-in", self.client_key("ES256").path, "-passout", "pass:key-secret").decode()
+        template = {"header": {"kid": "k", "alg": "none"}, "payload": {"sub": "bob", "roles": ["a"], "exp": 1}}
+        settings = client_settings("OAUTHBEARER") | BEARER_GRANT | {"sasl.oauthbearer.scope": "a b"} | self.assertion(
+            algorithm="ES256", private_key_file=self.write("key", encrypted.replace("\n", "\r\n")), private_key_passphrase="key-secret",
+            template_file=self.write("template", "\ufeff" + json.dumps(template)), claim_sub="ann", claim_aud="provider", claim_exp_seconds=7,
+            claim_nbf_seconds=3, claim_jti_include="true")
+        self.assertEqual([self.user_of(settings), self.user_of(settings)], ["User:bob"] * 2)
+        (form, header, claims), (_, _, later) = self.provider.assertions
+        self.assertEqual(form, {"grant_type": "urn:ietf:params:oauth:grant-type:jwt-bearer", "scope": "a b"})
+        self.assertEqual(header, {"kid": "k", "alg": "ES256", "typ": "JWT"})
+        self.assertNotEqual(claims.pop("jti"), later["jti"])
+        now = claims["iat"]
+        self.assertEqual(claims, {"sub": "bob", "roles": ["a"], "aud": "provider", "iat": now, "exp": now + 7, "nbf": now - 3})
+        bad = {"private.key.passphrase": "wrong-secret", "algorithm": "RS256", "template.file": self.write("list", "[]"),
+               "private.key.file": self.write("empty", ""), "claim.exp.seconds": 100_000, "file": self.write("text", "no-secret")}
+        for name, value in bad.items():
+            key = f"sasl.oauthbearer.assertion.{name}"
+            with self.subTest(name):
+                self.assertIn(key, self.tool("topics", settings | {key: value}, "--list", status=1))
+
+    def test_a_finished_assertion_is_read_from_its_file(self):
+        self.start(MECHANISMS, self.settings)
+        path = self.write("assertion", self.client_key("ES256").sign({"sub": "bob"}) + "\r\n")
+        settings = client_settings("OAUTHBEARER") | self.assertion(file=path)
+        self.assertEqual(self.user_of(settings), "User:bob")
+        self.write("assertion", self.key.sign({"sub": "bob"}))
+        self.assertIn("400, 'invalid_grant'", self.tool("topics", settings, "--list", status=1))
 
     def test_unsigned_tokens_need_their_handler_by_name(self):
         self.start_fails(MECHANISMS, {}, KEYS_URL)

@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import threading
 import time
+import urllib.parse
 from pathlib import Path
 from typing import Any
 
@@ -117,9 +118,20 @@ class SigningKey:
             signature = b"".join(number[-32:].rjust(32, b"\0") for number in (signature[4:end], signature[end + 2:]))
         return f"{text}.{base64url(signature)}"
 
+    def has_signed(self, text: str, signature: bytes) -> bool:
+        if self.jwk["kty"] == "EC":  # from two integers of 32 bytes to DER
+            numbers = [int.from_bytes(half, "big") for half in (signature[:32], signature[32:])]
+            encoded = [number.to_bytes(number.bit_length() // 8 + 1, "big") for number in numbers]
+            body = b"".join(bytes([2, len(number)]) + number for number in encoded)
+            signature = bytes([0x30, len(body)]) + body
+        Path(self.path + ".signature").write_bytes(signature)
+        command = ["openssl", "dgst", "-sha256", "-prverify", self.path, "-signature", self.path + ".signature"]
+        return subprocess.run(command, input=text.encode(), check=False, capture_output=True, timeout=PATIENCE).returncode == 0
+
 
 class OAuthProvider(http.server.ThreadingHTTPServer):
-    """Serves its key set at /keys, and at /token a token to each client whose secret is its id plus "-secret"."""
+    """Serves its key set at /keys, and at /token a token to each client whose secret is its id plus "-secret", and to the
+    subject of an assertion that one of `client_keys` has signed."""
 
     def __init__(self, key: SigningKey, certificate: str = "") -> None:
         super().__init__(("127.0.0.1", 0), ProviderHandler)
@@ -132,6 +144,8 @@ class OAuthProvider(http.server.ThreadingHTTPServer):
         self.lifetime = 3600
         self.failures = 0  # so many of the next requests get the status 503
         self.requests: list[str] = []
+        self.client_keys: list[SigningKey] = []
+        self.assertions: list[tuple[dict[str, str], dict[str, Any], dict[str, Any]]] = []  # other form fields, header, claims
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def server_bind(self) -> None:
@@ -174,8 +188,20 @@ class ProviderHandler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.respond(200, {"keys": [key.jwk for key in self.server.keys]})
 
+    def grant_by_assertion(self, fields: dict[str, str]) -> None:
+        assertion = fields.pop("client_assertion" if fields["grant_type"] == "client_credentials" else "assertion")
+        header, claims, signature = (base64.urlsafe_b64decode(part + "==") for part in assertion.split("."))
+        self.server.assertions.append((fields, json.loads(header), json.loads(claims)))
+        if any(key.has_signed(assertion.rpartition(".")[0], signature) for key in self.server.client_keys):
+            self.respond(200, {"access_token": self.server.token(json.loads(claims)["sub"]), "token_type": "Bearer"})
+        else:
+            self.respond(400, {"error": "invalid_grant"})
+
     def do_POST(self) -> None:
         form = self.rfile.read(int(self.headers["Content-Length"]))
+        if "Authorization" not in self.headers:
+            self.grant_by_assertion(dict(urllib.parse.parse_qsl(form.decode())))
+            return
         user, _, secret = base64.b64decode(self.headers["Authorization"].split()[1]).decode().partition(":")
         if secret == f"{user}-secret" and b"grant_type=client_credentials" in form:
             self.respond(200, {"access_token": self.server.token(user), "token_type": "Bearer"})

@@ -21,27 +21,47 @@ std::string form_encoded(std::string_view text) {
   return encoded;
 }
 
-Result<void> add_client_credentials(const SaslSettings& settings, io::HttpRequest& request) {
-  for (const char* key : {"sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file"}) {
-    if (!settings.text(key).empty())
-      return failure(
-          fmt::format("{}: assertions are not supported; use a client secret, or a file: URL of a token", key));
-  }
-  const sasl::LoginModule& entry = settings.login_module();
-  std::string id = settings.text("sasl.oauthbearer.client.credentials.client.id", entry.option("clientId"));
-  std::string secret = settings.text("sasl.oauthbearer.client.credentials.client.secret", entry.option("clientSecret"));
+std::string optional_field(std::string_view name, const std::string& value) {
+  return value.empty() ? "" : fmt::format("&{}={}", name, form_encoded(value));
+}
+
+std::string client_id_of(const SaslSettings& settings) {
+  return settings.text("sasl.oauthbearer.client.credentials.client.id", settings.login_module().option("clientId"));
+}
+
+std::string scope_field(const SaslSettings& settings) {
+  return optional_field("scope", settings.text("sasl.oauthbearer.scope", settings.login_module().option("scope")));
+}
+
+bool uses_bearer_grant(const SaslSettings& settings) {
+  return settings.simple_class_name("sasl.oauthbearer.jwt.retriever.class") == "JwtBearerJwtRetriever";
+}
+
+// RFC 7523, 2.1 and 2.2. The assertion is appended for each request.
+std::string assertion_form(const SaslSettings& settings) {
+  if (uses_bearer_grant(settings))
+    return fmt::format("grant_type={}{}&assertion=", form_encoded("urn:ietf:params:oauth:grant-type:jwt-bearer"),
+                       scope_field(settings));
+  return fmt::format("grant_type=client_credentials{}{}&client_assertion_type={}&client_assertion=",
+                     optional_field("client_id", client_id_of(settings)), scope_field(settings),
+                     form_encoded("urn:ietf:params:oauth:client-assertion-type:jwt-bearer"));
+}
+
+Result<void> add_client_secret(const SaslSettings& settings, io::HttpRequest& request) {
+  std::string id = client_id_of(settings);
+  std::string secret = settings.text("sasl.oauthbearer.client.credentials.client.secret",
+                                     settings.login_module().option("clientSecret"));
   if (id.empty() || secret.empty()) {
     return failure(
-        "the token endpoint needs sasl.oauthbearer.client.credentials.client.id and .client.secret, or the "
-        "JAAS options clientId and clientSecret");
+        "the token endpoint needs sasl.oauthbearer.client.credentials.client.id and .client.secret, the JAAS options "
+        "clientId and clientSecret, or an assertion (sasl.oauthbearer.assertion.file or .claim.iss)");
   }
   if (sasl::lower_case(settings.text("sasl.oauthbearer.header.urlencode")) == "true") {
     id = form_encoded(id);
     secret = form_encoded(secret);
   }
   request.headers.push_back("Authorization: Basic " + crypto::encode_base64(id + ':' + secret));
-  const std::string scope = settings.text("sasl.oauthbearer.scope", entry.option("scope"));
-  request.form = "grant_type=client_credentials" + (scope.empty() ? "" : "&scope=" + form_encoded(scope));
+  request.form = "grant_type=client_credentials" + scope_field(settings);
   return {};
 }
 
@@ -50,15 +70,21 @@ Result<void> add_client_credentials(const SaslSettings& settings, io::HttpReques
 Result<std::unique_ptr<TokenSource>> TokenSource::create(const SaslSettings& settings) {
   auto endpoint = ProviderEndpoint::read(settings, "sasl.oauthbearer.token.endpoint.url");
   if (!endpoint) return std::unexpected(endpoint.error());
-  if (endpoint->file.empty()) {
-    if (const auto added = add_client_credentials(settings, endpoint->request); !added)
-      return std::unexpected(added.error());
+  if (!endpoint->file.empty()) return std::make_unique<TokenSource>(settings, std::move(*endpoint), std::nullopt);
+  if (uses_bearer_grant(settings) || AssertionSource::is_configured(settings)) {
+    auto assertions = AssertionSource::read(settings);
+    if (!assertions) return std::unexpected(assertions.error());
+    endpoint->request.form = assertion_form(settings);
+    return std::make_unique<TokenSource>(settings, std::move(*endpoint), std::move(*assertions));
   }
-  return std::make_unique<TokenSource>(settings, std::move(*endpoint));
+  if (const auto added = add_client_secret(settings, endpoint->request); !added) return std::unexpected(added.error());
+  return std::make_unique<TokenSource>(settings, std::move(*endpoint), std::nullopt);
 }
 
-TokenSource::TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint)
+TokenSource::TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint,
+                         std::optional<AssertionSource> assertions)
     : endpoint_(std::move(endpoint)),
+      assertions_(std::move(assertions)),
       backoff_(std::max(settings.milliseconds("sasl.login.retry.backoff.ms"), Duration::from_ms(1))),
       backoff_max_(settings.milliseconds("sasl.login.retry.backoff.max.ms")),
       window_factor_(settings.number("sasl.login.refresh.window.factor")),
@@ -94,9 +120,21 @@ Result<std::string, TokenSource::Error> TokenSource::refresh(WallTime now) {
   return token_.value;
 }
 
+Result<io::HttpResponse, TokenSource::Error> TokenSource::fetch(WallTime now) const {
+  ProviderEndpoint endpoint = endpoint_;
+  if (assertions_) {
+    const auto assertion = assertions_->create(now);
+    if (!assertion) return std::unexpected(Error{assertion.error().text});
+    endpoint.request.form = endpoint.request.form.value_or("") + form_encoded(*assertion);
+  }
+  auto response = endpoint.fetch(worker_.stopping());
+  if (!response) return std::unexpected(Error{response.error().text, endpoint.file.empty()});
+  return std::move(*response);
+}
+
 Result<sasl::AccessToken, TokenSource::Error> TokenSource::request(WallTime now) const {
-  const auto response = endpoint_.fetch(worker_.stopping());
-  if (!response) return std::unexpected(Error{response.error().text, endpoint_.file.empty()});
+  const auto response = fetch(now);
+  if (!response) return std::unexpected(response.error());
   if (!endpoint_.file.empty()) {
     const std::string_view value = sasl::trimmed(response->body);
     if (sasl::is_bearer_token(value)) return sasl::AccessToken{std::string(value)};

@@ -1,6 +1,6 @@
-// Access tokens from sasl.oauthbearer.token.endpoint.url: by the client credentials grant, or from a file, which is
-// read for every login. A token is reused until its refresh time, and while the provider fails, until it expires. Used
-// from any core.
+// Access tokens from sasl.oauthbearer.token.endpoint.url: by the client credentials grant with a secret or an
+// assertion, by the jwt-bearer grant, or from a file, which is read for every login. A token is reused until its
+// refresh time, and while the provider fails, until it expires. Used from any core.
 #pragma once
 
 #include <memory>
@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "auth/client/assertion.h"
 #include "auth/settings/provider_endpoint.h"
 #include "io/linux/identity/blocking_worker.h"
 #include "machines/sasl/jwt.h"
@@ -22,7 +23,7 @@ class TokenSource {
   };
 
   static Result<std::unique_ptr<TokenSource>> create(const SaslSettings& settings);
-  TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint);
+  TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint, std::optional<AssertionSource> assertions);
 
   // Retries an unavailable provider for sasl.login.retry.backoff.max.ms.
   io::Task<Result<std::string, Error>> token(io::Reactor& reactor);
@@ -31,10 +32,12 @@ class TokenSource {
   std::optional<std::string> cached(WallTime now);
   // On the worker.
   Result<std::string, Error> refresh(WallTime now);
+  Result<io::HttpResponse, Error> fetch(WallTime now) const;
   Result<sasl::AccessToken, Error> request(WallTime now) const;
   std::int64_t refresh_after_ms(std::int64_t lifetime_ms) const;
 
   ProviderEndpoint endpoint_;
+  std::optional<AssertionSource> assertions_;  // if set, the form ends with the name of the field for one
   Duration backoff_;
   Duration backoff_max_;
   double window_factor_;

@@ -32,6 +32,8 @@ constexpr NumberKey number_keys[] = {
     {"sasl.login.refresh.window.jitter", "0.05", 0, 0.25},
     {"sasl.login.retry.backoff.max.ms", "10000"},
     {"sasl.login.retry.backoff.ms", "100"},
+    {"sasl.oauthbearer.assertion.claim.exp.seconds", "300", 0, 86'400},
+    {"sasl.oauthbearer.assertion.claim.nbf.seconds", "60", 0, 3600},
     {"sasl.oauthbearer.clock.skew.seconds", "30"},
     {"sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000"},
     {"sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", "10000"},
@@ -47,7 +49,8 @@ constexpr std::pair<std::string_view, std::string_view> class_keys[] = {
      "SaslClientCallbackHandler, KerberosClientCallbackHandler, OAuthBearerSaslClientCallbackHandler"},
     {"sasl.login.callback.handler.class", "OAuthBearerLoginCallbackHandler, OAuthBearerUnsecuredLoginCallbackHandler"},
     {"sasl.login.class", "DefaultLogin, KerberosLogin, OAuthBearerRefreshingLogin"},
-    {"sasl.oauthbearer.jwt.retriever.class", "DefaultJwtRetriever, ClientCredentialsJwtRetriever, FileJwtRetriever"},
+    {"sasl.oauthbearer.jwt.retriever.class",
+     "DefaultJwtRetriever, ClientCredentialsJwtRetriever, FileJwtRetriever, JwtBearerJwtRetriever"},
     {"sasl.oauthbearer.jwt.validator.class", "DefaultJwtValidator, BrokerJwtValidator, ClientJwtValidator"},
     {"sasl.server.callback.handler.class",
      "PlainServerCallbackHandler, ScramServerCallbackHandler, SaslServerCallbackHandler, "

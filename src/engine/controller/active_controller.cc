@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "machines/metadata/features.h"
 #include "machines/metadata/snapshot.h"
+#include "machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 
@@ -106,7 +106,7 @@ void ActiveController::register_self() {
   self.id = options_.node;
   self.incarnation = options_.incarnation;
   self.listeners = options_.listeners;
-  self.features = metadata::supported_ranges();
+  self.features = metadata::supported_ranges({.with_unstable = options_.unstable_features});
   events_.propose({{metadata::register_controller_record(self)}, controller::Atomicity::atomic});
 }
 

@@ -1,8 +1,10 @@
 #include "engine/controller/event_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "io/on_worker.h"
+#include "machines/configs/values.h"
 
 namespace highwater::engine {
 
@@ -59,6 +61,12 @@ void ControllerEventQueue::submit(std::unique_ptr<ControllerEvent> event) {
   queued_bytes_ += event->bytes();
   queue_.push_back({std::move(event), precise_now()});
   if (!busy_) task_.spawn(run_queued());
+}
+
+std::size_t ControllerEventQueue::batch_bytes_max() const {
+  const configs::ConfigReader config(configs::Scope::broker, settings_.broker_configs);
+  const std::int64_t bytes = std::max<std::int64_t>(config.integer("internal.metadata.max.batch.size.in.bytes"), 0);
+  return std::min(static_cast<std::size_t>(bytes), metadata_batch_bytes_max);
 }
 
 void ControllerEventQueue::propose(const Proposal& proposal) {

@@ -54,7 +54,8 @@ class ControllerEventQueue {
     Instant since;
   };
 
-  PendingState pending_state() { return {replayer_.shared_loader(), machine_}; }
+  PendingState pending_state() { return {replayer_.shared_loader(), machine_, batch_bytes_max()}; }
+  std::size_t batch_bytes_max() const;
   Instant precise_now() const { return precise_clock_ != nullptr ? precise_clock_() : reactor_.now(); }
   EventContext make_context();
   const controller::Refusal* check_runnable(const ControllerEvent& event) const;

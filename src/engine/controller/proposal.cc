@@ -11,8 +11,6 @@ namespace highwater::engine {
 
 namespace {
 
-// The largest batch that Kafka reads from this log (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
-constexpr std::size_t batch_bytes_max = std::size_t{8} << 20;
 constexpr std::size_t records_max = controller::records_per_operation_max;
 
 using Span = std::span<const metadata::MetadataRecord>;
@@ -32,7 +30,7 @@ std::vector<PreparedBatch> split_into_batches(const PendingState& state, BatchPl
   while (!records.empty()) {
     const Span piece = records.first(std::min(records.size(), most));
     BatchBytes bytes = encode_records_batch(place, piece);
-    if (bytes.size() > batch_bytes_max && piece.size() > 1) {
+    if (bytes.size() > state.batch_bytes_max && piece.size() > 1) {
       most = piece.size() / 2;
       continue;
     }
@@ -53,7 +51,7 @@ std::optional<PreparedWrite> prepare_write(const PendingState& state, BatchPlace
     // The controller enforces this limit too. It is not a CHECK, because the records derive from a peer's request.
     if (proposal.records.size() > records_max) return std::nullopt;
     BatchBytes bytes = encode_records_batch(place, proposal.records);
-    if (bytes.size() > batch_bytes_max) return std::nullopt;
+    if (bytes.size() > state.batch_bytes_max) return std::nullopt;
     write.batches.push_back(apply_batch(state, proposal.records, std::move(bytes)));
   }
   return write;

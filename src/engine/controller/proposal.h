@@ -25,10 +25,14 @@ struct Proposal {
   QuorumChange quorum_change = {};
 };
 
+// The largest batch that Kafka reads from this log (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
+inline constexpr std::size_t metadata_batch_bytes_max = std::size_t{8} << 20;
+
 // The metadata including uncommitted records, on which the next event is decided.
 struct PendingState {
   std::shared_ptr<metadata::MetadataLoader> loader;
   std::shared_ptr<controller::Controller> controller;
+  std::size_t batch_bytes_max = metadata_batch_bytes_max;  // internal.metadata.max.batch.size.in.bytes
 };
 
 // A batch that is applied to the pending state but not yet appended to the log.

@@ -32,7 +32,8 @@ constexpr std::size_t copy_bytes = std::size_t{1} << 20;
 
 }  // namespace
 
-io::Task<IoStatus> copy_file(io::FileSystem& files, std::string from, std::string to, std::uint64_t& bytes) {
+io::Task<IoStatus> copy_file(io::FileSystem& files, std::string from, std::string to, std::uint64_t& bytes,
+                             CopyPacer pacer) {
   auto source = co_await files.open(std::move(from), io::OpenMode::read);
   if (!source.has_value()) co_return std::unexpected(source.error());
   auto target = co_await files.open(std::move(to), io::OpenMode::create_truncate);
@@ -42,6 +43,10 @@ io::Task<IoStatus> copy_file(io::FileSystem& files, std::string from, std::strin
     if (!piece.has_value()) co_return std::unexpected(piece.error());
     if (piece->empty()) break;
     const std::size_t size = piece->size();
+    if (pacer != nullptr) {
+      const bool admitted = co_await pacer(size);
+      if (!admitted) co_return std::unexpected(io::IoError::closed);
+    }
     std::vector<Slice> slices;
     slices.push_back(std::move(*piece));
     auto written = co_await (*target)->write(bytes, std::move(slices));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,8 +29,11 @@ struct FutureLog {
 bool should_copy(const io::DirectoryEntry& file);
 
 io::Task<io::IoStatus> create_future_folder(io::FileSystem& files, std::string path, Uuid topic_id);
+// Awaited before each piece of that many bytes is written. False cancels the copy with IoError::closed.
+using CopyPacer = std::function<io::Task<bool>(std::size_t)>;
 // Copies and syncs a file. `bytes` receives its size and must outlive the task.
-io::Task<io::IoStatus> copy_file(io::FileSystem& files, std::string from, std::string to, std::uint64_t& bytes);
+io::Task<io::IoStatus> copy_file(io::FileSystem& files, std::string from, std::string to, std::uint64_t& bytes,
+                                 CopyPacer pacer = nullptr);
 // Brings the copy up to date with the closed log in `from`. A segment that grew after it was copied (a full disk can
 // undo a roll) is copied again with its indexes.
 io::Task<io::IoStatus> copy_rest(io::FileSystem& files, std::string from, const LogStore& closed, FutureLog& future);

@@ -12,7 +12,8 @@ LogDirHealth::LogDirHealth(const std::vector<LogDirs::Directory>& directories, L
     : directories_(directories),
       logger_(std::move(logger)),
       failed_(directories.size()),
-      unclean_(directories.size()) {}
+      unclean_(directories.size()),
+      cordoned_(directories.size()) {}
 
 std::size_t LogDirHealth::choose(const TopicPartition& partition, const Uuid& assigned) const {
   for (std::size_t i = 0; i < directories_.size(); ++i)
@@ -21,6 +22,8 @@ std::size_t LogDirHealth::choose(const TopicPartition& partition, const Uuid& as
   for (std::size_t i = 0; i < directories_.size(); ++i)
     if (!failed_[i]) online.push_back(i);
   if (online.empty()) return 0;
+  const auto is_cordoned = [this](std::size_t number) -> bool { return cordoned_[number]; };
+  if (!std::ranges::all_of(online, is_cordoned)) std::erase_if(online, is_cordoned);
   return online[Cores::spread(partition, online.size())];
 }
 

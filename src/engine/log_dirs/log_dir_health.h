@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/log_dirs/log_dirs.h"
@@ -24,8 +25,10 @@ class LogDirHealth {
 
   const LogDirs::Directory& directory(std::size_t number) const { return directories_[number]; }
 
-  // Returns the directory for a new log: the assigned one if this node has it, else an online one.
+  // Returns the directory for a new log: the assigned one if this node has it, else an online one, which is
+  // cordoned only if all are.
   std::size_t choose(const TopicPartition& partition, const Uuid& assigned) const;
+  void set_cordoned(std::vector<bool> cordoned) { cordoned_ = std::move(cordoned); }
 
   // Returns false if the directory had already failed.
   bool fail(std::size_t number);
@@ -52,6 +55,7 @@ class LogDirHealth {
   Logger logger_;
   std::vector<bool> failed_;
   std::vector<bool> unclean_;
+  std::vector<bool> cordoned_;
   std::optional<std::size_t> missing_;
   std::vector<OfflineLog> offline_;
 };

@@ -9,7 +9,7 @@
 #include "engine/metadata_log/image_distributor.h"
 #include "engine/raft/quorum_status.h"
 #include "io/reactor.h"
-#include "machines/metadata/features.h"
+#include "machines/metadata/unstable_features.h"
 #include "protocol/api/error_code.h"
 #include "protocol/messages/broker_heartbeat_request.h"
 #include "protocol/messages/broker_heartbeat_response.h"
@@ -50,6 +50,7 @@ struct BrokerLifecycle::State {
         images(deps.images),
         quorum_status(deps.quorum_status),
         log(std::move(deps.log)),
+        on_unreported_failure(std::move(deps.on_unreported_failure)),
         identity(std::move(who)),
         times(when),
         tasks(deps.reactor.ready()) {}
@@ -63,19 +64,24 @@ struct BrokerLifecycle::State {
   bool is_silent() const { return reactor.now() - last_heard >= times.session_timeout; }
   io::Task<void> heartbeats();
   io::Task<void> watch_fencing();
+  void report_directories();
+  io::Task<void> expect_offline_reported(std::size_t count);
 
   io::Reactor& reactor;
   ControllerChannel& channel;
   const ImageDistributor& images;
   const QuorumStatus& quorum_status;
   Logger log;
+  std::function<void()> on_unreported_failure;
   BrokerIdentity identity;
   BrokerTimes times;
   BrokerEpoch epoch = -1;
   Target target = Target::stay_fenced;
   bool fenced = true;
-  std::vector<Uuid> offline;  // log directories
-  bool released = false;      // the controller has approved the shutdown
+  std::vector<Uuid> offline;         // log directories
+  std::size_t offline_reported = 0;  // how many of them the controller knows
+  std::vector<Uuid> cordoned;
+  bool released = false;  // the controller has approved the shutdown
   bool caught_up = false;
   ErrorCode last_error = ErrorCode::none;
   Instant last_heartbeat;
@@ -93,7 +99,7 @@ messages::BrokerRegistrationRequest BrokerLifecycle::State::registration() const
   for (const auto& listener : identity.listeners) {
     request.listeners.push_back({listener.name, listener.host, listener.port, listener.security_protocol});
   }
-  for (const auto& [name, range] : metadata::supported_ranges()) {
+  for (const auto& [name, range] : metadata::supported_ranges({.with_unstable = identity.unstable_features})) {
     request.features.push_back({name, range.lowest, range.highest});
   }
   request.rack = std::nullopt;
@@ -111,8 +117,9 @@ io::Task<void> BrokerLifecycle::State::send_heartbeat() {
   request.want_fence = target == Target::stay_fenced;
   request.want_shut_down = target == Target::leave;
   // Known only once the broker has caught up with the metadata.
-  if (caught_up) request.cordoned_log_dirs.emplace();
+  if (caught_up) request.cordoned_log_dirs = cordoned;
   request.offline_log_dirs = offline;
+  const std::size_t offline_sent = offline.size();
   last_heartbeat = reactor.now();
   ControllerCaller caller;
   caller.deadline =
@@ -121,6 +128,7 @@ io::Task<void> BrokerLifecycle::State::send_heartbeat() {
   last_error = api::error_from_wire(response.error_code);
   if (last_error != ErrorCode::request_timed_out) last_heard = reactor.now();
   if (last_error != ErrorCode::none) co_return;
+  offline_reported = std::max(offline_reported, offline_sent);
   caught_up = response.is_caught_up;
   fenced = response.is_fenced;
   released = response.should_shut_down;
@@ -283,7 +291,29 @@ io::Task<BrokerEpoch> BrokerLifecycle::stop() {
   co_return state.epoch;
 }
 
-void BrokerLifecycle::set_offline(std::vector<Uuid> directories) { state_->offline = std::move(directories); }
+// Does not wait for the next regular heartbeat, because the controller's decisions depend on the directories.
+void BrokerLifecycle::State::report_directories() {
+  if (target == Target::serve && !fenced) tasks.spawn(send_heartbeat());
+}
+
+// The partitions of a failed directory get new leaders only if the controller hears of it, or the broker stops.
+io::Task<void> BrokerLifecycle::State::expect_offline_reported(std::size_t count) {
+  co_await reactor.sleep_until(reactor.now() + times.directory_failure_timeout);
+  if (offline_reported < count && target == Target::serve && on_unreported_failure) on_unreported_failure();
+}
+
+void BrokerLifecycle::set_offline(std::vector<Uuid> directories) {
+  state_->offline = std::move(directories);
+  state_->tasks.spawn(state_->expect_offline_reported(state_->offline.size()));
+  state_->report_directories();
+}
+
+void BrokerLifecycle::set_cordoned(std::vector<Uuid> directories) {
+  if (directories == state_->cordoned) return;
+  state_->cordoned = std::move(directories);
+  state_->report_directories();
+}
+
 BrokerEpoch BrokerLifecycle::epoch() const { return state_->epoch; }
 bool BrokerLifecycle::fenced() const { return state_->fenced; }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,14 +35,16 @@ struct BrokerIdentity {
   std::vector<metadata::ListenerImage> listeners;  // advertised
   std::optional<std::string> rack;
   std::vector<Uuid> directories;
+  bool unstable_features = false;   // unstable.feature.versions.enable
   BrokerEpoch previous_epoch = -1;  // from .kafka_cleanshutdown, -1 after an unclean stop
 };
 
 struct BrokerTimes {
-  Duration heartbeat_interval = Duration::from_ms(2000);      // broker.heartbeat.interval.ms
-  Duration session_timeout = Duration::from_ms(9000);         // broker.session.timeout.ms
-  Duration registration_timeout = Duration::from_ms(60'000);  // initial.broker.registration.timeout.ms
-  Duration shutdown_timeout = Duration::from_ms(300'000);     // controlled shutdown at most
+  Duration heartbeat_interval = Duration::from_ms(2000);           // broker.heartbeat.interval.ms
+  Duration session_timeout = Duration::from_ms(9000);              // broker.session.timeout.ms
+  Duration registration_timeout = Duration::from_ms(60'000);       // initial.broker.registration.timeout.ms
+  Duration shutdown_timeout = Duration::from_ms(300'000);          // controlled shutdown at most; 0 skips it
+  Duration directory_failure_timeout = Duration::from_ms(30'000);  // log.dir.failure.timeout.ms
 };
 
 class BrokerLifecycle {
@@ -52,6 +55,8 @@ class BrokerLifecycle {
     const ImageDistributor& images;
     const QuorumStatus& quorum_status;
     Logger log;
+    // Called if the controller has not heard of a failed log directory within directory_failure_timeout.
+    std::function<void()> on_unreported_failure = nullptr;
   };
   BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times);
   ~BrokerLifecycle();
@@ -68,6 +73,8 @@ class BrokerLifecycle {
 
   // Sets the failed log directories that heartbeats report.
   void set_offline(std::vector<Uuid> directories);
+  // Sets the cordoned log directories that heartbeats report.
+  void set_cordoned(std::vector<Uuid> directories);
 
   BrokerEpoch epoch() const;
   bool fenced() const;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "machines/metadata/features.h"
+#include "machines/metadata/unstable_features.h"
 #include "protocol/messages/controller_registration_request.h"
 #include "protocol/messages/controller_registration_response.h"
 
@@ -24,7 +24,7 @@ void ControllerRegistration::register_if_missing(const metadata::MetadataImage& 
 }
 
 io::Task<void> ControllerRegistration::send() {
-  const auto features = metadata::supported_ranges();
+  const auto features = metadata::supported_ranges({.with_unstable = options_.unstable_features});
   messages::ControllerRegistrationRequest request;
   request.controller_id = options_.node;
   request.incarnation_id = options_.incarnation;

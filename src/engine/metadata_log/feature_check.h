@@ -7,11 +7,14 @@
 #include "foundation/base/result.h"
 #include "machines/metadata/image.h"
 #include "machines/metadata/records.h"
+#include "machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 
-Result<void> check_feature_levels(const std::string& path, const metadata::MetadataImage& image);
-Result<void> check_feature_levels(const std::string& path, const metadata::Records& records);
+Result<void> check_feature_levels(const std::string& path, const metadata::MetadataImage& image,
+                                  metadata::FeatureScope scope);
+Result<void> check_feature_levels(const std::string& path, const metadata::Records& records,
+                                  metadata::FeatureScope scope);
 Result<void> check_kraft_version(const std::string& path, const metadata::MetadataImage& image);
 
 }  // namespace highwater::engine

@@ -9,7 +9,7 @@
 #include "engine/metadata_log/meta_properties.h"
 #include "engine/metadata_log/snapshot_file.h"
 #include "io/reactor.h"
-#include "machines/metadata/features.h"
+#include "machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 
@@ -220,7 +220,7 @@ io::Task<Result<std::vector<std::string>>> format_directories(io::Reactor& react
   request.levels = options.feature_levels;
   request.dynamic_quorum =
       options.dynamic_quorum || options.standalone_voter.has_value() || !options.initial_voters.empty();
-  auto levels = metadata::choose_levels(request);
+  auto levels = metadata::choose_levels(request, {.with_unstable = options.unstable_features});
   if (!levels.has_value()) co_return std::unexpected(levels.error());
 
   if (!options.credentials.empty() && !metadata::has_scram(levels->release.level)) {

@@ -44,8 +44,9 @@ struct FormatOptions {
   raft::Voters initial_voters;
   // Restores a former voter's directory id. By default it comes from `initial_voters` or is generated.
   std::optional<Uuid> metadata_directory_id;
-  bool dynamic_quorum = false;    // controller.quorum.voters is not set
-  metadata::Records credentials;  // --add-scram
+  bool dynamic_quorum = false;     // controller.quorum.voters is not set
+  bool unstable_features = false;  // unstable.feature.versions.enable
+  metadata::Records credentials;   // --add-scram
   AlreadyFormatted already_formatted = AlreadyFormatted::refuse;
 };
 

@@ -18,7 +18,6 @@ using io::IoStatus;
 constexpr std::size_t header_bytes_max = std::size_t{256} << 10;
 // Bytes encoded per turn of the event loop (rule L1).
 constexpr std::size_t slice_bytes = std::size_t{32} << 10;
-constexpr Duration deletion_delay = Duration::from_ms(60'000);
 constexpr std::string_view partial_suffix = ".part";
 constexpr std::string_view deleted_suffix = ".deleted";
 
@@ -192,7 +191,7 @@ io::Task<void> SnapshotFiles::rename_and_remove(std::vector<SnapshotId> old) {
 }
 
 io::Task<void> SnapshotFiles::remove_later(std::vector<std::string> files) {
-  co_await reactor_.sleep_until(reactor_.now() + deletion_delay);
+  co_await reactor_.sleep_until(reactor_.now() + deletion_delay_);
   co_await remove(std::move(files));
 }
 

@@ -56,6 +56,8 @@ class SnapshotFiles {
   // Cancels the write in progress, which then fails and removes its file.
   void give_up() { given_up_ = true; }
 
+  // How long a deleted snapshot stays under another name, for those who still read it.
+  void set_deletion_delay(Duration delay) { deletion_delay_ = delay; }
   // Deletes all snapshots older than `id`. The log start must have been advanced to it.
   io::Task<void> forget_before(SnapshotId id);
   // Deletes one snapshot.
@@ -75,6 +77,7 @@ class SnapshotFiles {
   Logger log_;
   std::vector<SnapshotOnDisk> all_;
   std::vector<std::string> leftovers_;
+  Duration deletion_delay_ = Duration::from_ms(60'000);
   bool given_up_ = false;
   std::uint64_t written_bytes_ = 0;
   io::TaskGroup tasks_;  // last, so that the coroutines are destroyed before the members they use

@@ -45,7 +45,8 @@ RaftOptions to_raft_options(const QuorumOptions& options) {
           .static_voters = options.static_voters,
           .has_bootstrap_servers = !options.controllers.controllers.empty(),
           .times = options.times,
-          .request_timeout = options.controllers.request_timeout};
+          .request_timeout = options.controllers.request_timeout,
+          .unstable_features = options.unstable_features};
 }
 
 }  // namespace
@@ -108,6 +109,7 @@ Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, Quo
       router(reactor, link, driver, {leader, events, voters}),
       registration(cores, options, router, log) {
   leader.set_listener(active_controller);
+  metadata_log.snapshots().set_deletion_delay(config.snapshot_deletion_delay);
 }
 
 io::Task<Result<void>> Quorum::Impl::start() {

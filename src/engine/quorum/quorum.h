@@ -44,6 +44,8 @@ struct QuorumOptions {
   std::int32_t segment_bytes = 1 << 30;             // metadata.log.segment.bytes
   std::int64_t segment_ms = 604'800'000;            // metadata.log.segment.ms
   metadata::SnapshotLimits snapshots;
+  Duration snapshot_deletion_delay = Duration::from_ms(60'000);  // internal.metadata.delete.delay.millis
+  bool unstable_features = false;                                // unstable.feature.versions.enable
   controller::ControllerSettings controller;
   bool is_controller = true;
   bool joins_by_itself = false;  // controller.quorum.auto.join.enable

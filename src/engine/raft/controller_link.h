@@ -34,6 +34,8 @@ struct ControllerLinkOptions {
   // Kafka: half of broker.session.timeout.ms.
   Duration own_timeout = Duration::from_ms(4500);
   Duration forwarded_timeout = Duration::from_ms(30'000);  // controller.socket.timeout.ms, for forwarded requests
+  std::int32_t fetch_bytes_max = 1 << 20;                  // controller.quorum.fetch.max.bytes
+  std::int32_t snapshot_fetch_bytes_max = 1 << 20;         // controller.quorum.fetch.snapshot.max.bytes
   link::Security security = {};
 };
 

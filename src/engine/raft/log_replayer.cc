@@ -68,7 +68,8 @@ Result<void> LogReplayer::apply(ByteView batches, std::vector<raft::VotersFound>
 }
 
 Result<void> LogReplayer::check_features() const {
-  auto checked = check_feature_levels(metadata_log_.directory(), loader_->tail());
+  auto checked =
+      check_feature_levels(metadata_log_.directory(), loader_->tail(), {.with_unstable = options_.unstable_features});
   return checked.has_value() ? check_kraft_version(metadata_log_.directory(), loader_->tail()) : checked;
 }
 

@@ -16,8 +16,7 @@ namespace {
 using api::ErrorCode;
 using Loss = raft::Raft::Loss;
 
-constexpr std::int32_t fetch_wait_ms = 500;    // as in Kafka
-constexpr std::int32_t fetch_bytes = 1 << 20;  // controller.quorum.fetch.max.bytes
+constexpr std::int32_t fetch_wait_ms = 500;  // as in Kafka
 constexpr Duration longest_backoff = Duration::from_ms(250);
 // A connection attempt that fails faster than this was refused, so the process is gone.
 constexpr Duration refusal_time = Duration::from_ms(500);
@@ -82,7 +81,7 @@ messages::FetchRequest RaftFollower::make_request() const {
   request.cluster_id = wire::Text(options_.cluster_id);
   request.replica_state.replica_id = options_.node;
   request.max_wait_ms = fetch_wait_ms;
-  request.max_bytes = fetch_bytes;
+  request.max_bytes = link_.options().fetch_bytes_max;
   auto& topic = request.topics.emplace_back();
   topic.topic = metadata_topic_name;
   topic.topic_id = metadata_topic_id;
@@ -90,7 +89,7 @@ messages::FetchRequest RaftFollower::make_request() const {
   part.current_leader_epoch = ask.epoch;
   part.fetch_offset = ask.end.offset;
   part.last_fetched_epoch = ask.end.epoch;
-  part.partition_max_bytes = fetch_bytes;
+  part.partition_max_bytes = request.max_bytes;
   part.replica_directory_id = options_.directory_id;
   part.high_watermark = ask.high_watermark;
   return request;

@@ -22,7 +22,8 @@ struct RaftOptions {
   std::vector<KnownController> static_voters;      // used if the log names no voters (kraft.version 0)
   bool has_bootstrap_servers = false;              // the configuration names other controllers
   raft::QuorumTimes times;
-  Duration request_timeout;  // controller.quorum.request.timeout.ms
+  Duration request_timeout;        // controller.quorum.request.timeout.ms
+  bool unstable_features = false;  // unstable.feature.versions.enable
 };
 
 }  // namespace highwater::engine

@@ -285,8 +285,10 @@ raft::RaftStart RaftRecovery::raft_start() const {
 
 Result<void> RaftRecovery::check_features() const {
   const metadata::MetadataImage& image = replayer_.loader().tail();
-  auto checked = check_feature_levels(metadata_log_.directory(), image);
-  if (checked.has_value()) checked = check_feature_levels(metadata_log_.bootstrap_path(), bootstrap_.source.records);
+  auto checked = check_feature_levels(metadata_log_.directory(), image, {.with_unstable = options_.unstable_features});
+  if (checked.has_value())
+    checked = check_feature_levels(metadata_log_.bootstrap_path(), bootstrap_.source.records,
+                                   {.with_unstable = options_.unstable_features});
   if (checked.has_value()) checked = check_kraft_version(metadata_log_.directory(), image);
   return checked;
 }

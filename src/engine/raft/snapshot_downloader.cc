@@ -10,12 +10,6 @@
 
 namespace highwater::engine {
 
-namespace {
-
-constexpr std::int32_t piece_bytes = 1 << 20;
-
-}  // namespace
-
 io::Task<Result<void>> SnapshotDownloader::download(SnapshotId id) {
   auto part = co_await files_.open(snapshots_.part_path(id), io::OpenMode::create_truncate);
   if (!part.has_value())
@@ -39,7 +33,7 @@ io::Task<Result<void>> SnapshotDownloader::copy_snapshot(SnapshotId id, io::File
     messages::FetchSnapshotRequest request;
     request.cluster_id = wire::Text(options_.cluster_id);
     request.replica_id = options_.node;
-    request.max_bytes = piece_bytes;
+    request.max_bytes = link_.options().snapshot_fetch_bytes_max;
     auto& topic = request.topics.emplace_back();
     topic.name = metadata_topic_name;
     auto& wanted = topic.partitions.emplace_back();

@@ -254,6 +254,8 @@ void ReplicaManager::set_following_listener(FollowingListener* listener) { impl_
 
 quota::ReplicationThrottle& ReplicaManager::leader_throttle() { return impl_->reads.leader_throttle(); }
 quota::ReplicationThrottle& ReplicaManager::follower_throttle() { return impl_->follower_throttle; }
+quota::ReplicationThrottle& ReplicaManager::move_throttle() { return impl_->mover.throttle(); }
+void ReplicaManager::set_cordoned(std::vector<bool> cordoned) { impl_->health.set_cordoned(std::move(cordoned)); }
 
 void ReplicaManager::set_compaction(const CompactionSettings& settings) { impl_->cleaner.configure(settings); }
 

@@ -149,6 +149,10 @@ class ReplicaManager {
   quota::ReplicationThrottle& leader_throttle();
   // Limits the bytes that its own out-of-sync replicas fetch.
   quota::ReplicationThrottle& follower_throttle();
+  // Limits the bytes that it copies between log directories (KIP-113).
+  quota::ReplicationThrottle& move_throttle();
+  // Sets, by directory, where no new log is to be created (KIP-1066).
+  void set_cordoned(std::vector<bool> cordoned);
 
   ReplicaManagerCounters counters() const;
   const HostedPartitions& hosted() const;

@@ -1,5 +1,6 @@
 #include "engine/replica_manager/replica_mover.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -59,7 +60,7 @@ io::Task<void> ReplicaMover::move_log(TopicPartition id, std::uint64_t number, s
   // Compaction replaces segment files. A running pass sees the move and aborts soon.
   while (cleaner_.is_compacting(id)) co_await cleaner_.pass_ended();
   auto copied = co_await create_future_folder(reactor_.files(), path, id.topic_id);
-  if (copied.has_value()) copied = co_await copy_sealed(id, number);
+  if (copied.has_value()) copied = co_await copy_online(id, number);
   HostedPartition* hosted = find(id, number);
   if (!copied.has_value()) logger_.error("Copying to {} failed: {}", path, io::io_error_text(copied.error()));
   if (!copied.has_value() || hosted == nullptr) {
@@ -79,6 +80,49 @@ io::Task<void> ReplicaMover::move_log(TopicPartition id, std::uint64_t number, s
   if (!has_moved) co_await folders_.remove(path);
 }
 
+// What is left afterwards is copied at full speed, because the replica is unavailable meanwhile. So a throttled move
+// closes the active segment and copies it too, until little is left.
+io::Task<IoStatus> ReplicaMover::copy_online(TopicPartition id, std::uint64_t number) {
+  constexpr Duration roll_retry_delay = Duration::from_ms(100);
+  for (HostedPartition* hosted = find(id, number); hosted != nullptr; hosted = find(id, number)) {
+    const Offset copied_end = hosted->partition->store().sealed_end();
+    auto copied = co_await copy_sealed(id, number);
+    hosted = find(id, number);
+    if (!copied.has_value() || hosted == nullptr) co_return copied;
+    LogStore& store = hosted->partition->store();
+    if (!is_far_behind(store, copied_end)) break;
+    if (store.sealed_end() > copied_end) continue;
+    hosted->users.begin();
+    const bool rolled = co_await store.roll_at(store.end());
+    const bool has_progress = rolled && store.sealed_end() > copied_end;
+    hosted->users.end();
+    if (!has_progress) co_await reactor_.sleep_until(reactor_.now() + roll_retry_delay);
+  }
+  co_return IoStatus{};
+}
+
+// Whether the rest would take more than a second of the throttle's rate.
+bool ReplicaMover::is_far_behind(const LogStore& store, Offset copied_end) const {
+  constexpr double small_rest_bytes = 1 << 20;
+  if (throttle_.rate() == quota::ReplicationThrottle::unlimited) return false;
+  const auto active_bytes = static_cast<double>(store.bytes_of_segment(store.segment_base_of(store.end())));
+  return store.sealed_end() > copied_end || active_bytes > std::max(throttle_.rate(), small_rest_bytes);
+}
+
+// Returns false if the move has ended. Short sleeps notice that, and a changed rate.
+io::Task<bool> ReplicaMover::wait_for_throttle(TopicPartition id, std::uint64_t number, std::size_t bytes) {
+  constexpr Duration sleep_max = Duration::from_ms(500);
+  while (find(id, number) != nullptr) {
+    const Duration pause = throttle_.pause(reactor_.now());
+    if (pause == Duration{}) {
+      throttle_.record(bytes, reactor_.now());
+      co_return true;
+    }
+    co_await reactor_.sleep_until(reactor_.now() + std::min(pause, sleep_max));
+  }
+  co_return false;
+}
+
 // Copies the segments that are closed and fully written at this point; they rarely change.
 io::Task<IoStatus> ReplicaMover::copy_sealed(TopicPartition id, std::uint64_t number) {
   const HostedPartition* first = find(id, number);
@@ -88,14 +132,16 @@ io::Task<IoStatus> ReplicaMover::copy_sealed(TopicPartition id, std::uint64_t nu
   const Offset closed_end = first->partition->store().sealed_end();
   auto listed = co_await files.list(from);
   if (!listed.has_value()) co_return std::unexpected(listed.error());
+  const CopyPacer pacer = [this, id, number](std::size_t bytes) { return wait_for_throttle(id, number, bytes); };
   for (const io::DirectoryEntry& file : *listed) {
     const auto name = parse_offset_file_name(file.name);
     if (!should_copy(file) || !name.has_value() || name->offset >= closed_end) continue;
     HostedPartition* hosted = find(id, number);
     if (hosted == nullptr) co_return IoStatus{};
+    if (hosted->future->copied.contains(file.name)) continue;
     std::uint64_t bytes = 0;
     auto done =
-        co_await copy_file(files, join_path(from, file.name), join_path(hosted->future->path, file.name), bytes);
+        co_await copy_file(files, join_path(from, file.name), join_path(hosted->future->path, file.name), bytes, pacer);
     hosted = find(id, number);
     if (hosted == nullptr) co_return IoStatus{};
     // Deleted meanwhile.

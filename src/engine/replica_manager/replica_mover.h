@@ -16,6 +16,7 @@
 #include "engine/replica_manager/replica_opener.h"
 #include "foundation/base/log.h"
 #include "io/reactor.h"
+#include "machines/quota/replication_throttle.h"
 
 namespace highwater::engine {
 
@@ -27,13 +28,18 @@ class ReplicaMover {
 
   // Starts a move in the background. A move to the log's current directory cancels a running one.
   ErrorCode begin(const MoveQuery& query);
+  // Shared by all moves of this core.
+  quota::ReplicationThrottle& throttle() { return throttle_; }
 
  private:
   using State = HostedPartition::State;
 
   HostedPartition* find(const TopicPartition& id, std::uint64_t number);
   io::Task<void> move_log(TopicPartition id, std::uint64_t number, std::string path);
+  io::Task<io::IoStatus> copy_online(TopicPartition id, std::uint64_t number);
+  bool is_far_behind(const LogStore& store, Offset copied_end) const;
   io::Task<io::IoStatus> copy_sealed(TopicPartition id, std::uint64_t number);
+  io::Task<bool> wait_for_throttle(TopicPartition id, std::uint64_t number, std::size_t bytes);
   io::Task<State> change_directory(HostedPartition& hosted);
   io::Task<bool> switch_folders(HostedPartition& hosted, LogPosition position);
   io::Task<bool> promote_future(HostedPartition& hosted, std::string target, LogPosition position);
@@ -48,6 +54,7 @@ class ReplicaMover {
   ReadProcessor& reads_;
   ReplicaOpener& opener_;
   LogCleaner& cleaner_;
+  quota::ReplicationThrottle throttle_;
   std::uint64_t last_ = 0;
   io::TaskGroup tasks_;
 };

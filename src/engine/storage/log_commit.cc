@@ -51,7 +51,7 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts) {
 // Besides flush(): what was written before space ran out, or before the durability became stricter.
 bool LogStore::wants_sync() const {
   const bool behind = settings_.durability == configs::Durability::fsync && durable_end_ < written_end_;
-  return behind || !flushes_.empty();
+  return behind || !flushes_.empty() || is_flush_due();
 }
 
 // One that was begun without anything to write into it.
@@ -62,6 +62,7 @@ bool LogStore::wants_commit() const {
 }
 
 void LogStore::resume_commits() {
+  schedule_flush();
   if (!committing_ && wants_commit()) reactor_.request_turn_end(*this);
 }
 
@@ -92,6 +93,7 @@ io::Task<void> LogStore::commit_loop() {
       durable_end_ = end;
       answer_flushes();
     }
+    schedule_flush();
     if (state_ == State::ready) listener_.on_progress();
   }
   committing_ = false;

@@ -35,7 +35,7 @@ Offset LogStore::committed_end() const {
     case configs::Durability::fsync:
       return durable_end_;
     case configs::Durability::page_cache:
-      return written_end_;
+      return has_too_many_unsynced() ? durable_end_ : written_end_;
   }
   return durable_end_;
 }

@@ -5,7 +5,8 @@
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► fdatasync ─► durable_end
 //
 // Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
-// followed by its fdatasync; in page-cache durability only flush(), a roll and close() sync.
+// followed by its fdatasync; in page-cache durability only flush(), flush.messages, flush.ms, a roll and
+// close() sync.
 //
 // Failures (rule W11):
 //   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
@@ -152,7 +153,7 @@ class LogStore final : private io::TurnEndHook {
   Offset end() const { return admission_.log_end(); }
   Offset written_end() const { return written_end_; }
   Offset durable_end() const { return durable_end_; }
-  // What may be acknowledged: written or durable, as the settings say.
+  // What may be acknowledged: written or durable, as the settings say. It falls back while flush.messages is exceeded.
   Offset committed_end() const;
   Offset first_segment_base() const { return segments_.front()->base; }
   // The same as a power cut would leave it: files that go have their names until that is durable.
@@ -290,6 +291,12 @@ class LogStore final : private io::TurnEndHook {
   bool wants_commit() const;
   void resume_commits();
 
+  // flush.messages and flush.ms: log_flush.cc.
+  bool has_too_many_unsynced() const;
+  bool is_flush_due() const;
+  void schedule_flush();
+  io::Task<void> flush_at(Instant due);
+
   // The producers as they were when the segment was begun, on their way into its start_snapshot.
   struct Drafting {
     Segment& segment;
@@ -389,6 +396,8 @@ class LogStore final : private io::TurnEndHook {
   Offset written_end_ = 0;
   Offset durable_end_ = 0;
   Offset files_begin_ = 0;
+  Offset timed_flush_end_ = 0;  // flush.ms has passed for everything below
+  Instant flush_timer_ = Instant::never();
   bool removing_ = false;
   bool committing_ = false;
   Instant no_room_told_at_;              // a full disk refuses every append

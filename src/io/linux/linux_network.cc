@@ -118,12 +118,15 @@ IoStatus LinuxNetwork::adopt(Socket& detached) {
 }
 
 Task<void> LinuxNetwork::dial(Address address, Duration timeout, Promise<Connected> promise) {
+  if (dial_options_.timeouts) timeout = backoff_.timeout(address, *dial_options_.timeouts);
   const Instant deadline = reactor_->now() + timeout;
   Candidates candidates = resolve(address, NameLookup::numeric_only);
-  if (candidates.empty()) candidates = co_await look_up(std::move(address), deadline);
+  if (candidates.empty()) candidates = co_await look_up(address, deadline);
   const bool late = candidates.empty() && reactor_->now() >= deadline;
   Connected result = std::unexpected(late ? IoError::timed_out : IoError::unreachable);
   if (!candidates.empty()) result = co_await connect_any(std::move(candidates), deadline);
+  if (result) backoff_.on_connected(address);
+  if (!result && result.error() == IoError::timed_out) backoff_.on_timeout(address);
   promise.complete(std::move(result));
 }
 
@@ -162,6 +165,9 @@ Task<LinuxNetwork::Candidates> LinuxNetwork::look_up(Address address, Instant de
 Task<LinuxNetwork::Connected> LinuxNetwork::dial_one(SocketAddress address, Instant deadline) {
   Descriptor fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) co_return std::unexpected(io_error_of(errno));
+  // Before connect(), which fixes the window scale.
+  if (const int bytes = dial_options_.receive_buffer_bytes; bytes >= 0)
+    setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
   if (::connect(fd.get(), address.get(), address.length) != 0 && errno != EINPROGRESS) {
     co_return std::unexpected(io_error_of(errno));
   }

@@ -6,6 +6,7 @@
 
 #include "io/linux/addresses.h"
 #include "io/linux/background.h"
+#include "io/linux/dial_options.h"
 #include "io/linux/linux_reactor.h"
 #include "io/linux/poller.h"
 #include "io/socket.h"
@@ -21,6 +22,7 @@ class LinuxNetwork final : public Network {
   IoResult<std::unique_ptr<Listener>> listen(Address address, ListenOptions options) override;
   Future<IoResult<std::unique_ptr<Socket>>> connect(Address address, Duration timeout) override;
   IoStatus adopt(Socket& detached) override;
+  void set_dial_options(const DialOptions& options) { dial_options_ = options; }
 
   using Connected = IoResult<std::unique_ptr<Socket>>;
   using Candidates = std::vector<SocketAddress>;
@@ -36,6 +38,8 @@ class LinuxNetwork final : public Network {
   Reactor* reactor_;
   Poller* poller_;
   PortSharing sharing_;
+  DialOptions dial_options_;
+  DialBackoff backoff_;
   Background resolver_;
   TaskGroup dialling_;
 };

@@ -142,8 +142,8 @@ ConfigMap effective_broker_configs(const BrokerLayers& layers) {
 bool acts_while_running(const ConfigKey& key) {
   if (key.support != Support::built) return key.support == Support::without_effect;
   if (key.name.starts_with("ssl.")) return key.dynamic == DynamicMode::per_broker;
-  if (key.name.starts_with("max.connection") || key.name.starts_with("log.cleaner.") ||
-      key.name == "leader.replication.throttled.rate" || key.name == "group.consumer.assignment.interval.ms")
+  if (key.name.starts_with("max.connection") || key.name.starts_with("log.cleaner.") || is_broker_rate(key.name) ||
+      key.name == "cordoned.log.dirs" || key.name == "group.consumer.assignment.interval.ms")
     return true;
   return std::ranges::any_of(config_keys(Scope::topic), [&](const ConfigKey& topic) {
     return std::ranges::find(broker_synonyms(topic.name), key.name, &Synonym::broker_key) !=

@@ -173,13 +173,15 @@ TEST_CASE("values are shown as kafka writes them") {
 
 TEST_CASE("what is kept and does nothing yet is named") {
   const ConfigMap topic = {
-      {"flush.ms", "5"}, {"cleanup.policy", "delete"}, {"max.message.bytes", "7"}, {"flush.messages", "1"}};
-  CHECK(waiting_settings(Scope::topic, topic) == std::vector<std::string>{"flush.messages", "flush.ms"});
+      {"local.retention.ms", "5"}, {"cleanup.policy", "delete"}, {"flush.ms", "7"}, {"local.retention.bytes", "1"}};
+  CHECK(waiting_settings(Scope::topic, topic) ==
+        std::vector<std::string>{"local.retention.bytes", "local.retention.ms"});
   const ConfigMap broker = {{"message.max.bytes", "7"}, {"num.io.threads", "9"},
-                            {"max.connections", "5"},   {"log.flush.interval.ms", "5"},
+                            {"max.connections", "5"},   {"log.local.retention.ms", "5"},
+                            {"cordoned.log.dirs", "*"}, {"follower.replication.throttled.rate", "5"},
                             {"nobody.knows", "1"},      {"producer.id.expiration.ms", "5"}};
   CHECK(waiting_settings(Scope::broker, broker) ==
-        std::vector<std::string>{"log.flush.interval.ms", "nobody.knows", "producer.id.expiration.ms"});
+        std::vector<std::string>{"log.local.retention.ms", "nobody.knows", "producer.id.expiration.ms"});
 }
 
 }  // namespace highwater::configs

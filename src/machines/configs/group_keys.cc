@@ -193,8 +193,9 @@ constexpr ConfigKey group_rows[] = {
      "Replicas of the topic of transaction states."},
     {"transaction.state.log.segment.bytes", int32, "104857600", "1..", high, read_only, built,
      "Segment size of the topic of transaction states."},
-    {"transaction.two.phase.commit.enable", boolean, "false", "", low, read_only, not_yet,
-     "Whether clients may prepare transactions without a timeout."},
+    {"transaction.two.phase.commit.enable", boolean, "false", "", low, read_only, built,
+     "Whether clients may begin transactions without a timeout (KIP-939). The request for that needs "
+     "`unstable.api.versions.enable`."},
     {"transactional.id.expiration.ms", int32, "604800000", "1..", high, read_only, built,
      "How long a silent transactional id is remembered."},
 };

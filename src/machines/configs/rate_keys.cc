@@ -16,7 +16,7 @@ constexpr ConfigKey rate_rows[] = {
      "Bytes per second that followers take of throttled replicas.", internal},
     {"leader.replication.throttled.rate", int64, nullptr, "0..", medium, cluster_wide, built,
      "Bytes per second that leaders give of throttled replicas.", internal},
-    {"replica.alter.log.dirs.io.max.bytes.per.second", int64, nullptr, "0..", medium, cluster_wide, not_yet,
+    {"replica.alter.log.dirs.io.max.bytes.per.second", int64, nullptr, "0..", medium, cluster_wide, built,
      "Bytes per second that moves between log directories may take.", internal},
 };
 

@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "machines/configs/java_order.h"
+#include "machines/configs/values.h"
 #include "machines/controller/controller.h"
 #include "machines/controller/refusals.h"
-#include "machines/metadata/features.h"
+#include "machines/metadata/unstable_features.h"
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 
@@ -50,10 +51,10 @@ metadata::FeatureRange range_of(const std::map<std::string, metadata::FeatureRan
 }
 
 // Who of the cluster could not live with this level.
-std::string unsupported(const metadata::MetadataImage& image, NodeId self, const std::string& name,
-                        std::int16_t level) {
-  auto problem =
-      unsupported_by(fmt::format("Local controller {}", self), range_of(metadata::supported_ranges(), name), level);
+std::string unsupported(const metadata::MetadataImage& image, NodeId self, metadata::FeatureScope scope,
+                        const std::string& name, std::int16_t level) {
+  auto problem = unsupported_by(fmt::format("Local controller {}", self),
+                                range_of(metadata::supported_ranges(scope), name), level);
   if (!problem.empty()) return problem;
   for (const auto& [id, broker] : image.brokers()) {
     problem = unsupported_by(fmt::format("Broker {}", id), range_of(broker.features, name), level);
@@ -124,6 +125,7 @@ std::string update_kraft_version(std::int16_t current, const Update& update, Out
 struct Situation {
   const metadata::MetadataImage& image;
   NodeId self;
+  metadata::FeatureScope scope;
 };
 
 std::int16_t current_level(const Situation& now, const std::string& name) {
@@ -137,7 +139,7 @@ std::string update_feature(const Situation& now, const std::string& name, const 
     return invalid(name, update.level, "The controller does not support the given upgrade type.");
   }
   if (update.level < 0) return invalid(name, update.level, "A feature version cannot be less than 0.");
-  const auto problem = unsupported(now.image, now.self, name, update.level);
+  const auto problem = unsupported(now.image, now.self, now.scope, name, update.level);
   if (!problem.empty()) return invalid(name, update.level, problem);
   const std::int16_t current = current_level(now, name);
   if (update.level < current && update.is(UpgradeType::upgrade)) {
@@ -189,10 +191,12 @@ Decision<Response> Controller::update_features(const Request& request) const {
     updates[name] = {wanted.max_version_level, wanted.upgrade_type};  // the last word on a feature counts
     proposed[name] = wanted.max_version_level;
   }
+  const configs::ConfigReader config(configs::Scope::broker, settings_.broker_configs);
+  const Situation now{*image_, settings_.node, {.with_unstable = config.boolean("unstable.feature.versions.enable")}};
   Outcome outcome;
   for (const std::string_view feature : configs::java_order(std::move(order))) {
     const std::string name(feature);
-    const auto refusal = update_feature({*image_, settings_.node}, name, updates[name], proposed, outcome);
+    const auto refusal = update_feature(now, name, updates[name], proposed, outcome);
     if (refusal.empty()) continue;
     decision.answer.error_code = api::wire_code(ErrorCode::invalid_update_version);
     decision.answer.error_message =

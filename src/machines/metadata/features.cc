@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "machines/metadata/unstable_features.h"
+
 namespace highwater::metadata {
 
 namespace {
@@ -31,19 +33,25 @@ const std::array<Feature, 6>& features() {
   return all;
 }
 
-Result<MetadataVersion> choose_release(const LevelRequest& request) {
+bool names_unstable_release(const std::string& text) {
+  return text == unstable_metadata_version.release || text == unstable_metadata_version.text();
+}
+
+Result<MetadataVersion> choose_release(const LevelRequest& request, FeatureScope scope) {
   const auto asked = request.levels.find(std::string(metadata_version_feature));
   if (asked != request.levels.end()) {
     if (request.release.has_value()) {
       return failure("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     }
     const MetadataVersion* found = find_metadata_version(asked->second);
-    if (found == nullptr) {
+    if (found == nullptr || (found == &unstable_metadata_version && !scope.with_unstable)) {
       return failure(fmt::format("No MetadataVersion with feature level {}. Valid feature levels are from {} to {}.",
                                  asked->second, oldest_metadata_version, newest_metadata_version));
     }
     return *found;
   }
+  if (scope.with_unstable && (!request.release.has_value() || names_unstable_release(*request.release)))
+    return unstable_metadata_version;
   if (!request.release.has_value()) return versions.back();
   const auto parsed = parse_release(*request.release);
   if (parsed.has_value()) return *parsed;
@@ -96,6 +104,7 @@ std::string MetadataVersion::text() const { return fmt::format("{}-{}", release,
 std::span<const MetadataVersion> metadata_versions() { return versions; }
 
 const MetadataVersion* find_metadata_version(std::int16_t level) {
+  if (level == unstable_metadata_version.level) return &unstable_metadata_version;
   if (level < oldest_metadata_version || level > newest_metadata_version) return nullptr;
   return &versions[static_cast<std::size_t>(level - oldest_metadata_version)];
 }
@@ -166,8 +175,16 @@ std::map<std::string, FeatureRange> supported_ranges() {
   return ranges;
 }
 
-Result<ChosenLevels> choose_levels(const LevelRequest& request) {
-  auto release = choose_release(request);
+std::map<std::string, FeatureRange> supported_ranges(FeatureScope scope) {
+  auto ranges = supported_ranges();
+  if (scope.with_unstable) ranges[std::string(metadata_version_feature)].highest = unstable_metadata_version.level;
+  return ranges;
+}
+
+Result<ChosenLevels> choose_levels(const LevelRequest& request) { return choose_levels(request, {}); }
+
+Result<ChosenLevels> choose_levels(const LevelRequest& request, FeatureScope scope) {
+  auto release = choose_release(request, scope);
   if (!release.has_value()) return std::unexpected(release.error());
   ChosenLevels chosen{*release, {}};
   for (const auto& [name, level] : request.levels) {

@@ -30,6 +30,9 @@ class ReplicationThrottle {
   static constexpr double unlimited = std::numeric_limits<double>::infinity();
 
   void set_rate(double bytes_per_second) { rate_ = bytes_per_second; }
+  double rate() const { return rate_; }
+  // Forgets what was recorded.
+  void set_window(Window window) { copied_ = SampledRate(window); }
   void set_topic(const Uuid& topic, ThrottledPartitions partitions);
 
   bool covers(const TopicPartition& partition) const;

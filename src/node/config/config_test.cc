@@ -53,9 +53,9 @@ TEST_CASE("unknown keys and keys without effect are warned about, defaults are n
             "Configuration 'num.partition' is not known and has no effect; did you mean 'num.partitions'?"});
   CHECK(config_warnings({{"log.cleaner.threads", "4"}, {"num.partitions", "4"}, {"offsets.topic.num.partitions", "50"}})
             .empty());
-  CHECK(config_warnings({{"sasl.oauthbearer.assertion.private.key.passphrase", "secret"}}) ==
-        std::vector<std::string>{"Configuration 'sasl.oauthbearer.assertion.private.key.passphrase' is set to "
-                                 "'[hidden]', but this version does not act on it yet."});
+  CHECK(config_warnings({{"remote.log.reader.threads", "5"}}) ==
+        std::vector<std::string>{
+            "Configuration 'remote.log.reader.threads' is set to '5', but this version does not act on it yet."});
 }
 
 TEST_CASE("keys of an authorizer are called what they are") {

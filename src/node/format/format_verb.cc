@@ -159,6 +159,7 @@ engine::FormatOptions standalone_format(const configs::BrokerSettings& settings,
   options.node_id = settings.node_id;
   options.directories = all_directories(settings);
   options.metadata_directory = settings.metadata_log_dir;
+  options.unstable_features = settings.unstable_feature_versions;
   if (const configs::Endpoint* endpoint = controller_endpoint(settings); endpoint != nullptr)
     options.standalone_voter =
         engine::VoterEndpoint{endpoint->name, endpoint->host.empty() ? "localhost" : endpoint->host, endpoint->port};

@@ -22,6 +22,7 @@
 #include "node/process/cpu_limit.h"
 #include "node/process/dev_cluster.h"
 #include "node/process/dev_services.h"
+#include "node/process/dial_settings.h"
 #include "node/process/first_start.h"
 #include "node/process/monitoring_start.h"
 #include "node/security.h"
@@ -254,6 +255,8 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;
   }
+  for (std::size_t core = 0; core < (*cores)->size(); ++core)
+    io::set_dial_options((*cores)->reactor(core), dial_options(config.settings.text));
   logger.info("Highwater {} speaks Kafka 4.3; {} core(s), files by {}", HIGHWATER_VERSION, (*cores)->size(),
               (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;

@@ -2,12 +2,13 @@
 // v3 software name and version (KIP-511), features (KIP-584) · v4 supported features from level 0 on
 #include <algorithm>
 
-#include "machines/metadata/features.h"
+#include "machines/metadata/unstable_features.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/api_versions_request.h"
 #include "protocol/messages/api_versions_response.h"
 #include "server/handlers/handlers.h"
+#include "server/handlers/served_handlers.h"
 
 namespace highwater::server {
 namespace {
@@ -27,9 +28,9 @@ bool is_software_text(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return letter_or_digit(c) || c == '-' || c == '.'; });
 }
 
-std::vector<ApiVersionsResponse::ApiVersion> served(ListenerKind listener) {
+std::vector<ApiVersionsResponse::ApiVersion> served(const configs::BrokerSettings& settings, ListenerKind listener) {
   std::vector<ApiVersionsResponse::ApiVersion> list;
-  for (const Handler& handler : all_handlers()) {
+  for (const Handler& handler : served_handlers(settings)) {
     if (!handler.advertised_on(listener)) continue;
     ApiVersionsResponse::ApiVersion entry;
     entry.api_key = static_cast<std::int16_t>(handler.key);
@@ -42,7 +43,8 @@ std::vector<ApiVersionsResponse::ApiVersion> served(ListenerKind listener) {
 }
 
 void add_features(const RequestContext& context, ApiVersionsResponse& response) {
-  for (const auto& [name, range] : metadata::supported_ranges()) {
+  for (const auto& [name, range] :
+       metadata::supported_ranges({.with_unstable = context.doors.settings->unstable_feature_versions})) {
     if (range.lowest == 0 && !api::api_versions_lists_zero_minimum(context.version())) continue;
     ApiVersionsResponse::SupportedFeatureKey entry;
     entry.name = name;
@@ -79,7 +81,7 @@ io::Task<ApiVersionsResponse> api_versions(const ApiVersionsRequest& request, Re
     context.peer.software_name = name;
     context.peer.software_version = version;
   }
-  response.api_keys = served(context.peer.listener->kind);
+  response.api_keys = served(*context.doors.settings, context.peer.listener->kind);
   add_features(context, response);
   co_return response;
 }

@@ -1,10 +1,11 @@
 // InitProducerId: an id for an idempotent producer, or the next epoch for a transactional one.
-// v3 the producer names the id it had (KIP-360) · v4 PRODUCER_FENCED
+// v3 the producer names the id it had (KIP-360) · v4 PRODUCER_FENCED · v6, unstable: two-phase commit (KIP-939)
 #include <utility>
 
 #include "engine/coordination/txn_door.h"
 #include "engine/membership/producer_ids.h"
 #include "machines/configs/broker_settings.h"
+#include "machines/configs/values.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/init_producer_id_request.h"
@@ -20,10 +21,19 @@ using api::ErrorCode;
 using messages::InitProducerIdRequest;
 using messages::InitProducerIdResponse;
 
-ErrorCode transactional_refusal(const InitProducerIdRequest& request, std::int32_t timeout_max_ms) {
+bool may_use_two_phases(const InitProducerIdRequest& request, const RequestContext& context) {
+  const configs::ConfigReader config(configs::Scope::broker, context.doors.settings->text);
+  return config.boolean("transaction.two.phase.commit.enable") &&
+         context.allows(Operation::two_phase_commit, Resource::transactional_id, request.transactional_id->view());
+}
+
+ErrorCode transactional_refusal(const InitProducerIdRequest& request, const RequestContext& context) {
   if (request.transactional_id->empty()) return ErrorCode::invalid_request;
-  if (request.enable2_pc) return ErrorCode::transactional_id_authorization_failed;
+  if (request.enable2_pc && !may_use_two_phases(request, context))
+    return ErrorCode::transactional_id_authorization_failed;
   if (request.keep_prepared_txn) return ErrorCode::unsupported_version;
+  if (request.enable2_pc) return ErrorCode::none;
+  const std::int32_t timeout_max_ms = context.doors.settings->transaction_max_timeout_ms;
   if (request.transaction_timeout_ms <= 0 || request.transaction_timeout_ms > timeout_max_ms) {
     return ErrorCode::invalid_transaction_timeout;
   }
@@ -49,8 +59,7 @@ ErrorCode refusal(const InitProducerIdRequest& request, const RequestContext& co
   const bool names_id = request.producer_id != no_producer_id;
   const bool names_epoch = request.producer_epoch != -1;
   if (names_id != names_epoch) return ErrorCode::invalid_request;
-  return transactional ? transactional_refusal(request, context.doors.settings->transaction_max_timeout_ms)
-                       : ErrorCode::none;
+  return transactional ? transactional_refusal(request, context) : ErrorCode::none;
 }
 
 io::Task<engine::Coordinated<txn::Producer>> producer_for(const InitProducerIdRequest& request,
@@ -61,7 +70,9 @@ io::Task<engine::Coordinated<txn::Producer>> producer_for(const InitProducerIdRe
     if (!id.has_value()) co_return std::unexpected(id.error());
     co_return txn::Producer{*id, 0};
   }
-  txn::InitProducer wish{.timeout_ms = request.transaction_timeout_ms, .expected = std::nullopt};
+  // The largest timeout marks a two-phase transaction, which never times out.
+  const std::int32_t timeout_ms = request.enable2_pc ? INT32_MAX : request.transaction_timeout_ms;
+  txn::InitProducer wish{.timeout_ms = timeout_ms, .expected = std::nullopt};
   if (request.producer_id != no_producer_id) wish.expected = txn::Producer{request.producer_id, request.producer_epoch};
   auto asked = context.doors.transactions->ask(request.transactional_id->view(), wish);
   const engine::Coordinated<txn::Answer> answer = co_await std::move(asked);

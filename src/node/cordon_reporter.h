@@ -1,0 +1,41 @@
+// Keeps the cordoned log directories in a broker's heartbeats up to date. The controller places no new replica on a
+// broker whose directories are all cordoned (KIP-1066). Used on core 0.
+#pragma once
+
+#include <vector>
+
+#include "engine/log_dirs/log_dirs.h"
+#include "engine/membership/broker_lifecycle.h"
+#include "engine/metadata_log/metadata_publisher.h"
+#include "machines/configs/broker_settings.h"
+
+namespace highwater::node {
+
+// One flag for each of `directories`.
+std::vector<bool> cordoned_directories(const configs::BrokerSettings& settings, const metadata::MetadataImage& image,
+                                       const std::vector<engine::LogDirs::Directory>& directories);
+bool may_change_cordons(const metadata::MetadataDelta& delta);
+
+class CordonReporter final : public engine::MetadataListener {
+ public:
+  // All of these outlive the reporter.
+  struct Deps {
+    engine::MetadataPublisher& publisher;
+    engine::BrokerLifecycle& lifecycle;
+    const configs::BrokerSettings& settings;
+    const engine::LogDirs& directories;
+  };
+  explicit CordonReporter(Deps deps);
+  ~CordonReporter() override;
+  CordonReporter(const CordonReporter&) = delete;
+  CordonReporter& operator=(const CordonReporter&) = delete;
+
+  void on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) override;
+
+ private:
+  void report(const metadata::MetadataImage& image);
+
+  Deps deps_;
+};
+
+}  // namespace highwater::node
