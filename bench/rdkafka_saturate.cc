@@ -1,4 +1,5 @@
-// A producer with librdkafka's defaults that sends as fast as it can, and prints the acknowledged value bytes per second.
+// A producer with librdkafka's defaults that sends as fast as it can, and prints the acknowledged value bytes per
+// second.
 //   rdkafka_saturate BOOTSTRAP TOPIC VALUE_BYTES keyed|unkeyed LEAD_IN_SECONDS SECONDS
 #include <librdkafka/rdkafka.h>
 
@@ -35,8 +36,8 @@ void on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
 
 void send_one(Load& load) {
   const void* const key = load.is_keyed ? &load.sent : nullptr;
-  if (rd_kafka_produce(load.topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, load.value.data(), load.value.size(), key,
-                       load.is_keyed ? sizeof load.sent : 0, nullptr) == 0) {
+  if (rd_kafka_produce(load.topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, load.value.data(), load.value.size(),
+                       key, load.is_keyed ? sizeof load.sent : 0, nullptr) == 0) {
     if (++load.sent % 1000 == 0) rd_kafka_poll(load.producer, 0);
   } else if (rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
     rd_kafka_poll(load.producer, 10);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/quorum/quorum.h"
+#include "machines/configs/values.h"
 #include "node/access_control.h"
 #include "node/follower_settings.h"
 #include "node/listening.h"
@@ -26,6 +27,8 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.max_decompressed_batch_bytes = static_cast<std::uint64_t>(settings.own.max_decompressed_batch_bytes);
   options.tail_bytes = static_cast<std::size_t>(settings.own.tail_bytes);
   options.index_bytes = static_cast<std::size_t>(settings.own.index_bytes);
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
   options.lag_max = settings.fetch.replica_lag_max;
   options.follower_silence_max = settings.own.follower_silence_max;
   return options;

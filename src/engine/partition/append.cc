@@ -176,6 +176,8 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
         outcome.log_append_time_ms = verdict.max_timestamp;
       log::BatchFacts placed = facts.placed_at(decision.base_offset, leader_epoch_);
       placed.max_timestamp = verdict.max_timestamp;
+      // Followers get a batch when it is written, and should not wait for this disk.
+      if (!leader_->followers().empty()) store_.expect_readers();
       store_.append(batch, placed);
       if (job.right.marker_connection != Instant{})
         store_.admission().mutable_producers().note_marker(facts.producer_id, job.right.marker_connection);

@@ -50,6 +50,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         log_dirs(deps.cores, deps.self, deps.directories),
         cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}) {
     store.producer_expiration_ms = options.producer_expiration_ms;
+    store.large_write_bytes = options.large_write_bytes;
   }
 
   void on_change(Partition& partition) override { reads.on_change(partition); }

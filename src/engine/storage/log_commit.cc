@@ -24,7 +24,7 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts) {
   HW_CHECK(facts.size_bytes == batch.size());
   roll_if_due(facts);
   Segment& active = *segments_.back();
-  const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset);
+  const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset, active.size);
   active.note(facts, segment_rules());
   const log::Admission::Applied applied = admission_.apply(facts);
   if (applied.epochs_changed) epochs_dirty_ = true;
@@ -36,16 +36,15 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts) {
   counters_.appended_bytes += batch.size();
 
   const Offset end = facts.last_offset + 1;
-  if (!staged_.empty()) {
-    Staged& last = staged_.back();
-    if (last.segment == &active && last.chunk.data() == place.chunk.data() && last.start + last.length == place.start) {
-      last.length += place.length;
-      last.end = end;
-      return;
-    }
+  Staged* const last = staged_.empty() ? nullptr : &staged_.back();
+  if (last != nullptr && last->segment == &active && last->chunk.data() == place.chunk.data() &&
+      last->start + last->length == place.start) {
+    last->length += place.length;
+    last->end = end;
+  } else {
+    staged_.push_back({&active, place.chunk, place.start, place.length, end});
   }
-  staged_.push_back({&active, place.chunk, place.start, place.length, end});
-  if (!committing_) reactor_.request_turn_end(*this);
+  if (!committing_ || ahead_.is_allowed) reactor_.request_turn_end(*this);
 }
 
 // Besides flush(): what was written before space ran out, or before the durability became stricter.
@@ -67,6 +66,7 @@ void LogStore::resume_commits() {
 }
 
 void LogStore::at_turn_end() {
+  if (may_write_ahead()) tasks_.spawn(write_ahead());
   if (committing_ || !wants_commit()) return;
   committing_ = true;
   tasks_.spawn(commit_loop());
@@ -78,27 +78,37 @@ io::Task<void> LogStore::commit_loop() {
     const bool sync = settings_.durability == configs::Durability::fsync || wants_sync();
     std::vector<Staged> group = std::exchange(staged_, {});
     auto written = co_await write_group(std::move(group));
-    if (!written.has_value()) {
-      co_await commit_failed(written.error());
-      if (state_ == State::ready) listener_.on_progress();
-      continue;
-    }
-    if (sync && state_ == State::ready) {
+    if (written.has_value() && sync && state_ == State::ready) {
       listener_.on_progress();  // the disks of leader and followers work at the same time
-      auto synced = co_await sync_all();
-      if (!synced.has_value()) {
-        fence(fmt::format("syncing {} failed: {}", directory_, io::io_error_text(synced.error())));
-        break;
-      }
-      durable_end_ = end;
-      answer_flushes();
+      written = co_await sync_written(end);
     }
+    if (!written.has_value()) co_await commit_failed(written.error());
     schedule_flush();
     if (state_ == State::ready) listener_.on_progress();
   }
   committing_ = false;
   resume_commits();
   for (io::Promise<io::Done>& waiter : std::exchange(idle_waiters_, {})) waiter.complete({});
+}
+
+// Makes everything below `end` durable, and goes on while large writes follow each other. A failed sync fences the log;
+// the result is that of the writes that ran meanwhile.
+io::Task<IoStatus> LogStore::sync_written(Offset end) {
+  for (;;) {
+    allow_write_ahead();
+    auto synced = co_await sync_all();
+    if (synced.has_value()) {
+      durable_end_ = end;
+      answer_flushes();
+      if (ahead_.is_running && state_ == State::ready) listener_.on_progress();
+    } else {
+      fence(fmt::format("syncing {} failed: {}", directory_, io::io_error_text(synced.error())));
+    }
+    auto written = co_await end_write_ahead();
+    if (!written.has_value() || written_end_ <= end || !has_large_write()) co_return written;
+    end = written_end_;
+    listener_.on_progress();
+  }
 }
 
 io::Task<IoStatus> LogStore::write_group(std::vector<Staged> group) {
@@ -122,16 +132,21 @@ io::Task<IoStatus> LogStore::write_group(std::vector<Staged> group) {
 
 io::Task<IoStatus> LogStore::write_run(std::span<const Staged> run) {
   Segment& segment = *run.front().segment;
-  std::vector<Slice> slices;
   std::uint64_t bytes = 0;
-  slices.reserve(run.size());
-  for (const Staged& piece : run) {
-    slices.push_back(piece.chunk.part(piece.start, piece.length));
-    bytes += piece.length;
-  }
+  for (const Staged& piece : run) bytes += piece.length;
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(file.error());
-  auto wrote = co_await (*file)->write(segment.written, std::move(slices));
+  const bool wants_direct = is_large_write(bytes) && reactor_.now() >= readers_until_;
+  if (wants_direct) co_await segment.log.open_direct();
+  IoStatus wrote;
+  if (wants_direct && file->direct() != nullptr) {
+    wrote = co_await write_past_cache(*file, run);
+  } else {
+    std::vector<Slice> slices;
+    slices.reserve(run.size());
+    for (const Staged& piece : run) slices.push_back(piece.chunk.part(piece.start, piece.length));
+    wrote = co_await (*file)->write(segment.written, std::move(slices));
+  }
   if (!wrote.has_value()) co_return wrote;
   ++counters_.writes;
   segment.written += bytes;

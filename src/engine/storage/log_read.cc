@@ -47,6 +47,7 @@ io::Task<Result<LogRead, StoreError>> LogStore::read(ReadLimits limits) {
   auto at_once = try_read(limits);
   if (at_once.has_value()) co_return std::move(*at_once);
   ++counters_.reads_from_files;
+  expect_readers();
   Offset look_from = limits.from;
   for (;;) {
     Segment* segment = segment_at(look_from);

@@ -58,12 +58,14 @@ struct StoreShared {
   WrittenBytes written;
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
+  std::uint64_t large_write_bytes = 0;               // highwater.large.write.bytes; 0: no write is large
 };
 
 struct StoreCounters {
   std::uint64_t appended_batches = 0;
   std::uint64_t appended_bytes = 0;
   std::uint64_t writes = 0;
+  std::uint64_t direct_writes = 0;
   std::uint64_t syncs = 0;
   std::uint64_t rolls = 0;
   std::uint64_t reads_from_tail = 0;
@@ -141,6 +143,8 @@ class LogStore final : private io::TurnEndHook {
 
   // One whole batch, stamped, at or above the log's end; only when ready(). The bytes are copied.
   void append(ByteView batch, const log::BatchFacts& facts);
+  // For the next seconds large writes go through the page cache too.
+  void expect_readers();
   // Ready when everything appended so far is durable, whatever the durability setting says.
   io::Future<Result<void, StoreError>> flush();
   // With page-cache durability: what was written so far is durable when this is done, and no append waits for it.
@@ -268,6 +272,7 @@ class LogStore final : private io::TurnEndHook {
   bool step_snapshot();
   io::Task<Slice> encode_producers();
   io::Task<void> commit_loop();
+  io::Task<io::IoStatus> sync_written(Offset end);
   io::Task<io::IoStatus> write_group(std::vector<Staged> group);
   io::Task<io::IoStatus> write_run(std::span<const Staged> run);
   io::Task<io::IoStatus> sync_all();
@@ -302,6 +307,21 @@ class LogStore final : private io::TurnEndHook {
     Segment& segment;
     log::SnapshotDraft draft;
   };
+
+  // Large writes: log_large_writes.cc.
+  struct WriteAhead {
+    bool is_allowed = false;  // commit_loop() waits for a sync
+    bool is_running = false;
+    io::IoStatus status;  // commit_loop() handles a failure after its sync
+    io::Promise<io::Done> ended;
+  };
+  bool is_large_write(std::uint64_t bytes) const;
+  bool has_large_write() const;
+  bool may_write_ahead() const;
+  io::Task<void> write_ahead();
+  void allow_write_ahead();
+  io::Task<io::IoStatus> end_write_ahead();
+  io::Task<io::IoStatus> write_past_cache(PooledFile::Use& file, std::span<const Staged> run);
 
   // Looking up: log_lookup.cc. The first record from `position` on that is wanted.
   struct Wanted {
@@ -391,6 +411,8 @@ class LogStore final : private io::TurnEndHook {
   bool replacing_ = false;
   Tail tail_;
   std::vector<Staged> staged_;
+  WriteAhead ahead_;
+  Instant readers_until_;
   std::vector<FlushWaiter> flushes_;
   std::optional<Drafting> drafting_;
   Offset written_end_ = 0;

@@ -28,7 +28,7 @@ void OpenFiles::touch(PooledFile& file) {
 }
 
 void OpenFiles::close_idle() {
-  for (PooledFile* file = oldest_; file != nullptr && open_ > limit_;) {
+  for (PooledFile* file = oldest_; file != nullptr && open_ + open_direct_ > limit_;) {
     PooledFile* next = file->newer_;
     // The newest is the one that is being opened for somebody.
     if (file->uses_ == 0 && file != newest_) file->close();
@@ -99,6 +99,20 @@ void PooledFile::close() {
   HW_CHECK(uses_ == 0);
   pool_.forget(*this);
   file_.reset();
+  if (direct_ != nullptr) --pool_.open_direct_;
+  direct_.reset();
+}
+
+io::Task<void> PooledFile::open_direct() {
+  HW_CHECK(uses_ != 0);
+  if (direct_ != nullptr || lacks_direct_) co_return;
+  auto opened = co_await pool_.open(path_, io::OpenMode::read_write);
+  if (!opened.has_value()) co_return;
+  lacks_direct_ = !(*opened)->begin_direct_writes();
+  if (lacks_direct_) co_return;
+  direct_ = std::move(*opened);
+  ++pool_.open_direct_;
+  pool_.close_idle();
 }
 
 PooledFile::Use PooledFile::adopt(std::unique_ptr<io::File> file) {

@@ -50,6 +50,7 @@ class OpenFiles {
   io::FileSystem& files_;
   std::size_t limit_;
   std::size_t open_ = 0;
+  std::size_t open_direct_ = 0;  // second descriptors of open files
   PooledFile* oldest_ = nullptr;
   PooledFile* newest_ = nullptr;
 };
@@ -74,6 +75,9 @@ class PooledFile {
       if (file_ != nullptr) --file_->uses_;
     }
     io::File* operator->() const { return file_->file_.get(); }
+    io::File& operator*() const { return *file_->file_; }
+    // Null unless open_direct() has succeeded.
+    io::File* direct() const { return file_->direct_.get(); }
 
    private:
     PooledFile* file_;
@@ -82,6 +86,10 @@ class PooledFile {
   // Opens it when it is not open; `mode` counts only then. Without a descriptor for it an idle file is closed and it is
   // tried again: IoError::too_many_files comes only when every file is in use, and says nothing about this one.
   io::Task<io::IoResult<Use>> use(io::OpenMode mode = io::OpenMode::read_write);
+
+  // Opens a second descriptor, for direct writes, if the file system offers them and a descriptor is free. It is closed
+  // with the first. Only for the one writer, while it holds a Use.
+  io::Task<void> open_direct();
 
   const std::string& path() const { return path_; }
   bool in_use() const { return uses_ != 0; }
@@ -96,6 +104,8 @@ class PooledFile {
   OpenFiles& pool_;
   std::string path_;
   std::unique_ptr<io::File> file_;
+  std::unique_ptr<io::File> direct_;
+  bool lacks_direct_ = false;
   std::size_t uses_ = 0;
   PooledFile* older_ = nullptr;
   PooledFile* newer_ = nullptr;

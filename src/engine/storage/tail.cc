@@ -6,13 +6,15 @@
 
 #include "foundation/base/check.h"
 #include "foundation/base/planted.h"
+#include "io/file.h"
 
 namespace highwater::engine {
 
 namespace {
 
 constexpr std::size_t smallest_chunk = 4096;
-constexpr std::size_t largest_chunk = 128 << 10;  // unless one batch is larger
+constexpr std::size_t largest_chunk = (128 << 10) + io::direct_unit;  // unless one batch is larger
+constexpr std::size_t aligned_chunk_min = 64 << 10;
 constexpr std::size_t spare_chunks_max = 32;
 
 }  // namespace
@@ -24,7 +26,7 @@ Slice TailMemory::take(std::size_t capacity) {
     spare_.pop_back();
     return chunk;
   }
-  return Slice::allocate(capacity);
+  return capacity >= aligned_chunk_min ? io::aligned_slice(capacity) : Slice::allocate(capacity);
 }
 
 void TailMemory::give(Slice chunk) {
@@ -34,19 +36,23 @@ void TailMemory::give(Slice chunk) {
     spare_.push_back(std::move(chunk));
 }
 
+void TailMemory::make_newest(Tail& tail) {
+  if (newest_ == &tail) return;
+  forget(tail);
+  tail.older_ = newest_;
+  (newest_ == nullptr ? oldest_ : newest_->newer_) = &tail;
+  newest_ = &tail;
+  tail.listed_ = true;
+}
+
 void TailMemory::appended(Tail& tail) {
-  if (newest_ != &tail) {
-    forget(tail);
-    tail.older_ = newest_;
-    (newest_ == nullptr ? oldest_ : newest_->newer_) = &tail;
-    newest_ = &tail;
-    tail.listed_ = true;
+  make_newest(tail);
+  const std::size_t allowed = tail.holds_uncached() ? std::max(per_log_, limit_ / 2) : per_log_;
+  while (tail.bytes_ > allowed && tail.drop_oldest_written()) {
   }
-  while (tail.bytes_ > per_log_ && tail.drop_oldest_written()) {
-  }
-  for (Tail* at = oldest_; at != nullptr && used_ > limit_;) {
-    Tail* next = at->newer_;
-    if (!at->drop_oldest_written()) at = next;
+  // A tail without anything to give up leaves the list until its next write, so that no append visits all logs.
+  while (oldest_ != nullptr && used_ > limit_) {
+    if (!oldest_->drop_oldest_written()) forget(*oldest_);
   }
 }
 
@@ -60,16 +66,27 @@ void TailMemory::forget(Tail& tail) {
 
 Tail::~Tail() { clear(); }
 
-void Tail::add_chunk(std::size_t needed) {
+void Tail::add_chunk(std::size_t needed, std::uint64_t position) {
   const std::size_t grown = chunks_.empty() ? smallest_chunk : std::min(chunks_.back().block.size() * 2, largest_chunk);
-  const std::size_t capacity = std::max(needed, grown);
-  chunks_.push_back({memory_.take(capacity)});
+  const std::size_t skipped = std::max(needed, grown) >= aligned_chunk_min ? position % io::direct_unit : 0;
+  const std::size_t capacity = std::max(skipped + needed, grown);
+  chunks_.push_back({memory_.take(capacity), skipped});
   bytes_ += capacity;
 }
 
-Tail::Place Tail::append(ByteView batch, Offset base, Offset last) {
+bool Tail::is_aligned(const Slice& chunk, std::size_t start, std::uint64_t position) {
+  return chunk.size() >= aligned_chunk_min && start % io::direct_unit == position % io::direct_unit;
+}
+
+void Tail::written_up_to(Offset end) {
+  written_ = end;
+  if (!listed_ && !chunks_.empty()) memory_.make_newest(*this);
+}
+
+Tail::Place Tail::append(ByteView batch, Offset base, Offset last, std::uint64_t position) {
   HW_CHECK(batches_.empty() || base > batches_.back().last);
-  if (chunks_.empty() || chunks_.back().block.size() - chunks_.back().used < batch.size()) add_chunk(batch.size());
+  if (chunks_.empty() || chunks_.back().block.size() - chunks_.back().used < batch.size())
+    add_chunk(batch.size(), position);
   Chunk& chunk = chunks_.back();
   const std::size_t start = chunk.used;
   std::memcpy(chunk.block.writable().data() + start, batch.data(), batch.size());
@@ -106,7 +123,7 @@ std::optional<LogRead> Tail::read(const ReadLimits& limits) const {
 }
 
 bool Tail::drop_oldest_written() {
-  if (chunks_.size() < 2) return false;  // the last one is being filled
+  if (chunks_.empty()) return false;
   const Chunk& oldest = chunks_.front();
   HW_CHECK(oldest.batches != 0 && batches_.size() >= oldest.batches);
   if (batches_[oldest.batches - 1].last >= written_) return false;
@@ -130,6 +147,7 @@ void Tail::truncate_to(Offset end) {
     chunks_.pop_back();
   }
   written_ = std::min(written_, end);
+  uncached_ = std::min(uncached_, end);
 }
 
 void Tail::forget_below(Offset offset) {
@@ -149,6 +167,7 @@ void Tail::clear() {
   chunks_.clear();
   batches_.clear();
   bytes_ = 0;
+  written_ = uncached_ = 0;
   memory_.forget(*this);
 }
 

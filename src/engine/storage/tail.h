@@ -22,13 +22,16 @@ class Tail;
 class TailMemory {
  public:
   // `limit` counts chunks of all tails; unwritten bytes may exceed it, since they cannot be thrown away: whoever admits
-  // appends bounds those.
+  // appends bounds those. A log keeps `per_log` bytes, or half of `limit` while the page cache lacks them.
   TailMemory(std::size_t limit, std::size_t per_log) : limit_(limit), per_log_(per_log) {}
+
+  std::size_t used() const { return used_; }
 
  private:
   friend class Tail;
   Slice take(std::size_t capacity);
   void give(Slice chunk);
+  void make_newest(Tail& tail);
   void appended(Tail& tail);
   void forget(Tail& tail);
 
@@ -36,7 +39,7 @@ class TailMemory {
   std::size_t per_log_;
   std::size_t used_ = 0;
   std::vector<Slice> spare_;
-  Tail* oldest_ = nullptr;
+  Tail* oldest_ = nullptr;  // of the tails that may have something to give up
   Tail* newest_ = nullptr;
 };
 
@@ -70,13 +73,18 @@ class Tail {
     std::size_t start = 0;
     std::size_t length = 0;
   };
-  Place append(ByteView batch, Offset base, Offset last);
+  // `position` is that of the batch in its file. Large chunks are laid out so that direct writes need no copy.
+  Place append(ByteView batch, Offset base, Offset last, std::uint64_t position);
+  // Whether the address of that place and `position` are known to be equal modulo io::direct_unit.
+  static bool is_aligned(const Slice& chunk, std::size_t start, std::uint64_t position);
 
   // Nothing when the tail does not reach back to `limits.from`.
   std::optional<LogRead> read(const ReadLimits& limits) const;
 
   // Batches below `end` are in the file: they may go when memory is short.
-  void written_up_to(Offset end) { written_ = end; }
+  void written_up_to(Offset end);
+  // The page cache lacks batches below `end`.
+  void uncached_up_to(Offset end) { uncached_ = end; }
   void truncate_to(Offset end);
   // What begins below `offset` is read from the file from now on.
   void forget_below(Offset offset);
@@ -100,7 +108,8 @@ class Tail {
   const Chunk& chunk_of(const Batch& batch) const {
     return chunks_[static_cast<std::size_t>(batch.chunk - first_chunk_)];
   }
-  void add_chunk(std::size_t needed);
+  void add_chunk(std::size_t needed, std::uint64_t position);
+  bool holds_uncached() const { return !batches_.empty() && batches_.front().base < uncached_; }
   bool drop_oldest_written();
 
   TailMemory& memory_;
@@ -109,6 +118,7 @@ class Tail {
   std::uint64_t first_chunk_ = 0;
   std::size_t bytes_ = 0;
   Offset written_ = 0;
+  Offset uncached_ = 0;
   Tail* older_ = nullptr;
   Tail* newer_ = nullptr;
   bool listed_ = false;

@@ -18,10 +18,13 @@ constexpr std::size_t alone_max = 4;
 constexpr std::size_t together_min = 6;
 
 // A sync of the whole file system also waits for what other programs, or logs without durability, wrote there. It is
-// not begun when that may be much; when it took long, files are synced one by one for a while.
+// not begun when that may be much; when it took long, files are synced one by one for a while, unless so many wait
+// that this would take longer still: each sync of one file costs several writes and a flush of the disk.
 constexpr std::uint64_t dirty_bytes_max = std::uint64_t{128} << 20;
 constexpr Duration long_sync = Duration::from_ms(50);
 constexpr std::int64_t pause_factor = 20;
+constexpr std::size_t alone_max_in_pause = 8;
+constexpr std::size_t together_min_in_pause = 32;
 
 // Of the whole machine. 0 when the kernel does not tell.
 std::uint64_t dirty_bytes() {
@@ -98,13 +101,13 @@ void SharedSyncs::begin() {
 void SharedSyncs::begin(const std::shared_ptr<Volume>& volume) {
   std::vector<std::unique_ptr<SyncOperation>>& waiting = volume->waiting;
   const bool pauses = volume->only_alone_until != Instant() && read_monotonic() < volume->only_alone_until;
-  if (volume->has_failed || pauses || stopping_) {
+  if (volume->has_failed || stopping_) {
     waiting_ -= waiting.size();
     for (std::unique_ptr<SyncOperation>& operation : std::exchange(waiting, {})) start_alone(std::move(operation));
     return;
   }
   if (volume->is_syncing) return;
-  if (waiting.size() >= together_min) {
+  if (waiting.size() >= (pauses ? together_min_in_pause : together_min)) {
     waiting_ -= waiting.size();
     volume->is_syncing = true;
     ++together_;
@@ -112,7 +115,8 @@ void SharedSyncs::begin(const std::shared_ptr<Volume>& volume) {
     return;
   }
   std::size_t count = 0;
-  while (count < waiting.size() && volume->alone < alone_max) start_alone(std::move(waiting[count++]));
+  while (count < waiting.size() && volume->alone < (pauses ? alone_max_in_pause : alone_max))
+    start_alone(std::move(waiting[count++]));
   waiting.erase(waiting.begin(), waiting.begin() + static_cast<std::ptrdiff_t>(count));
   waiting_ -= count;
 }

@@ -42,7 +42,9 @@ class SimFile final : public File {
     return FilePart{std::make_shared<SentInode>(inode_), offset, length};
   }
 
-  bool begin_direct_writes() override { return is_direct_ = true; }
+  // Every eighth file stands for a file system without direct writes. A direct write takes the time of the disk, and
+  // is no more durable than another: the disk's cache and the file's size wait for a sync through any descriptor.
+  bool begin_direct_writes() override { return is_direct_ = inode_->id % 8 != 0; }
   void end_direct_writes() override { is_direct_ = false; }
 
   Future<IoStatus> write(std::uint64_t offset, std::vector<Slice> slices) override {
@@ -66,11 +68,12 @@ class SimFile final : public File {
       (void)disk->write(*work->inode, work->offset, work->slices);
     });
     auto [promise, future] = reactor_->make_future<IoStatus>();
-    reactor_->deliver_at(after(Duration::from_us(3), disk_->conditions().write_max),
-                         [&process, id, disk = disk_, work, answer = std::move(promise)]() mutable {
-                           process.remove_in_flight(id);
-                           answer.complete(disk->write(*work->inode, work->offset, work->slices));
-                         });
+    reactor_->deliver_at(
+        after(Duration::from_us(3), is_direct_ ? disk_->conditions().sync_max : disk_->conditions().write_max),
+        [&process, id, disk = disk_, work, answer = std::move(promise)]() mutable {
+          process.remove_in_flight(id);
+          answer.complete(disk->write(*work->inode, work->offset, work->slices));
+        });
     return std::move(future);
   }
 

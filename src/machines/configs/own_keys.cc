@@ -30,6 +30,9 @@ constexpr ConfigKey own_rows[] = {
      "Bearer token that /metrics requires; at least 16 characters."},
     {"highwater.index.bytes", int64, "33554432", "4096..", medium, read_only, built,
      "Memory per core for the indexes of inactive segments; others are read again when they are asked for."},
+    {"highwater.large.write.bytes", int64, "131072", "0..", low, read_only, built,
+     "Durable writes to a log of at least this size start during the previous sync and use direct I/O unless readers "
+     "need the page cache. 0 turns both off."},
     {"highwater.login.timeout.ms", int32, "10000", "1..", low, read_only, built,
      "Time in which a new connection to a SASL listener must complete its login."},
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,
