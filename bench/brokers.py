@@ -66,7 +66,8 @@ class Broker:
             return next(int(line.split()[1]) / 1024 for line in status if line.startswith(field))
 
     def cpu_ns(self):
-        return sum(thread_cpu_ns(self.pid).values())
+        """From the CPU clock of the process (clock_getcpuclockid), which also counts io_uring workers that have ended."""
+        return time.clock_gettime_ns(~self.pid << 3 | 2)
 
     def load(self, mode, topic, seconds, **options):
         words = [f"{key}={value}" for key, value in options.items()]
@@ -109,12 +110,13 @@ class Broker:
 
 
 class Highwater(Broker):
-    def __init__(self, binaries, *rest, cores=1, cpus=BROKER_CPU):
+    def __init__(self, binaries, *rest, cores=1, cpus=BROKER_CPU, name="Highwater", extra=None):
+        self.extra = extra or {}
         self.binary, self.cores, self.cpus = os.path.join(binaries, "highwater"), cores, cpus
-        super().__init__("Highwater", *rest)
+        super().__init__(name, *rest)
 
     def settings(self):
-        return {"log.durability": self.durability, "highwater.cores": str(self.cores)}
+        return {"log.durability": self.durability, "highwater.cores": str(self.cores), **self.extra}
 
     def format(self):
         format_directories(self.binary, self.config)

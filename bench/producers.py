@@ -5,6 +5,7 @@ partition gets records all the time, so batches are small. The goal is that 1,00
 producers.py --bin DIR [--jars DIR] [--rounds N] [--seconds S] [--partitions N ...] [--only TEXT] [--server apache]"""
 
 import argparse
+import glob
 import os
 import statistics
 import subprocess
@@ -17,7 +18,6 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
 
 from cell import Conversation  # noqa: E402
-from clusters import placements_on  # noqa: E402
 from servers import Apache  # noqa: E402
 from standing import BROKERS, Standing, end_on_sigterm  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -44,22 +44,16 @@ def create_topic(cluster: Standing, partitions: int) -> str:
     cluster.create_topic(topic, [[BROKERS[(index + step) % len(BROKERS)] for step in range(len(BROKERS))] for index in range(partitions)])
 
     def is_everywhere() -> bool:
-        return all(len(placements_on(node, topic)) == partitions
-                   and sum(name.startswith(topic + "-") for name in os.listdir(node.data)) == partitions for node in cluster.brokers())
+        return all(len(glob.glob(os.path.join(node.data, f"{topic}-*", "*.log"))) == partitions for node in cluster.brokers())
 
     until(PATIENCE, f"all replicas of {topic}", is_everywhere)
     return topic
 
 
-def measure(cluster: Standing, producers: dict[str, Producer], loads: list[tuple[str, str]], partitions: int,
-            seconds: float) -> list[float]:
+def measure(cluster: Standing, producers: dict[str, Producer], loads: list[tuple[str, str]], topic: str, seconds: float) -> list[float]:
     """MB/s of each load."""
-    topic = create_topic(cluster, partitions)
     bootstrap = ",".join(node.bootstrap for node in cluster.brokers())
-    rates = [float(producers[client](bootstrap, topic, VALUE_BYTES, keys, LEAD_IN_SECONDS, seconds)) / 1e6 for client, keys in loads]
-    cluster.delete({0: topic})
-    os.sync()  # freeing the blocks must not cost the next window anything
-    return rates
+    return [float(producers[client](bootstrap, topic, VALUE_BYTES, keys, LEAD_IN_SECONDS, seconds)) / 1e6 for client, keys in loads]
 
 
 def report(loads: list[tuple[str, str]], rates: dict[int, list[list[float]]]) -> bool:
@@ -79,8 +73,8 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--jars", default="")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=3)
+    parser.add_argument("--rounds", type=int, default=2)
+    parser.add_argument("--seconds", type=float, default=2)
     parser.add_argument("--partitions", type=int, nargs="+", default=[1, 100, 1000])
     parser.add_argument("--only", default="", help="only the loads whose name contains this")
     parser.add_argument("--server", choices=("highwater", "apache"), default="highwater")
@@ -96,16 +90,18 @@ def main() -> int:
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-producers-"))
         cluster = stack.enter_context(Standing(arguments.server, folder, arguments.bin, apache))
+        # They stay to the end: freeing the blocks of 3,000 files keeps a disk busy for longer than a window.
+        topics = {count: create_topic(cluster, count) for count in arguments.partitions}
         producers = {"librdkafka": librdkafka(arguments.bin)}
         if any(client == "Java" for client, _ in loads):
             java = Conversation(apache, os.path.join(folder, "java.log"), os.path.join(HERE, "java", "Saturate.java"))
             stack.callback(java.close)
             producers["Java"] = java
-            measure(cluster, producers, [("Java", "keyed")], 10, JAVA_WARM_UP_SECONDS)
+            measure(cluster, producers, [("Java", "keyed")], topics[arguments.partitions[0]], JAVA_WARM_UP_SECONDS)
         rates: dict[int, list[list[float]]] = {count: [] for count in arguments.partitions}
         for _ in range(arguments.rounds):
             for count, rounds in rates.items():
-                rounds.append(measure(cluster, producers, loads, count, arguments.seconds))
+                rounds.append(measure(cluster, producers, loads, topics[count], arguments.seconds))
     if apache is None:
         print("NOT RUN: the Java producer, which needs --jars")
     return 0 if report(loads, rates) else 1

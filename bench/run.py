@@ -2,7 +2,7 @@
 
 The broker runs on CPU 0, the client on CPU 1. All servers stand at the same time and are loaded in turns, there and
 back, so that none always meets a warmer machine; figures are medians over the windows of one server.
-Broker CPU is the scheduler's own count (/proc/PID/task/*/schedstat). What the kernel writes back later on its own
+Broker CPU is the scheduler's own count for its process. What the kernel writes back later on its own
 threads is not in it, for either server. In page-cache mode bare_loop stands beside both, as the floor of what one
 thread must spend. Two durability classes are never mixed: `page-cache` (Apache's default beside
 log.durability=page-cache) and `fsync` (flush after each message beside log.durability=fsync).

@@ -1,0 +1,116 @@
+"""Durable 64 KiB writes to one partition of one broker, beside the disk's rate for direct writes and beside Apache Kafka with its
+defaults, which does not sync. A second Highwater runs with highwater.large.write.bytes=0, to show what direct and overlapped
+writes gain, and that a consumer at the end of the log does not pay for them. All take turns; figures are medians.
+
+large_writes.py --bin DIR [--jars DIR] [--rounds N] [--warm SECONDS]"""
+
+import argparse
+import mmap
+import os
+import statistics
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from contextlib import ExitStack
+
+from brokers import WINDOW_SECONDS, Apache, Broker, Highwater
+from kafka_wire import Connection
+from standing import end_on_sigterm
+
+REQUESTS_IN_FLIGHT = (16, 128)
+TAILED_VALUE_BYTES, TAILED_PER_SECOND = 250_000, 200
+DIRECT_WRITE_BYTES = 4 << 20
+RATE_GOAL, CPU_GOAL = 0.85, 0.25
+
+# Of each name and figure, one value per round.
+Samples = dict[tuple[str, str], list[float]]
+
+
+def direct_rate(folder: str) -> float:
+    """MB/s of direct writes that append to a file, with one sync at the end."""
+    path = os.path.join(folder, "direct-rate")
+    with mmap.mmap(-1, DIRECT_WRITE_BYTES) as block, open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DIRECT), "wb", buffering=0) as file:
+        block.write(os.urandom(DIRECT_WRITE_BYTES))
+        began = time.monotonic()
+        while time.monotonic() - began < WINDOW_SECONDS:
+            file.write(block)
+        os.fdatasync(file.fileno())
+        rate = file.tell() / 1e6 / (time.monotonic() - began)
+    os.unlink(path)
+    return rate
+
+
+def produce(broker: Broker, in_flight: int, samples: Samples) -> None:
+    result = broker.measure({"mode": "produce", "bytes": 65536, "window": in_flight}, WINDOW_SECONDS)
+    samples[broker.name, f"MB/s, {in_flight} in flight"].append(result["mb_per_s"])
+    samples[broker.name, f"CPU s/GB, {in_flight} in flight"].append(result["cpu_ns"] / result["bytes"])
+
+
+def tail(broker: Broker, samples: Samples) -> None:
+    """The time from a producer to a consumer, for records that are large writes by themselves."""
+    broker.topics += 1
+    topic = f"tailed-{broker.topics}"
+    with Connection(broker.port) as connection:
+        connection.create_topic(topic, 1)
+    result = broker.load("steady", topic, WINDOW_SECONDS, rate=TAILED_PER_SECOND, value=TAILED_VALUE_BYTES)
+    broker.delete(topic)
+    samples[broker.name, "to a consumer, median ms"].append(result["p50_us"] / 1e3)
+
+
+def measure(folder: str, ours: list[Broker], apache: list[Broker], rounds: int) -> Samples:
+    samples: Samples = defaultdict(list)
+    for _ in range(rounds):
+        for in_flight in REQUESTS_IN_FLIGHT:
+            samples["disk", "MB/s of direct writes"].append(direct_rate(folder))
+            for broker in ours + apache:
+                produce(broker, in_flight, samples)
+        for broker in ours:
+            tail(broker, samples)
+    return samples
+
+
+def report(samples: Samples) -> bool:
+    """Returns whether the goals are met with the most requests in flight."""
+    medians = {key: statistics.median(values) for key, values in samples.items()}
+    for (name, figure), values in sorted(samples.items()):
+        print(f"{name:24}{figure:28}{medians[name, figure]:9.2f}   ({min(values):.2f} to {max(values):.2f})")
+    load = f"{REQUESTS_IN_FLIGHT[-1]} in flight"
+    rate = medians["Highwater", f"MB/s, {load}"] / medians["disk", "MB/s of direct writes"]
+    print(f"{'held  ' if rate >= RATE_GOAL else 'MISSED'} {rate:.2f} of the disk's direct rate, at least {RATE_GOAL}")
+    if ("Apache", f"CPU s/GB, {load}") not in medians:
+        print("NOT RUN: the comparison with Apache Kafka, which needs --jars")
+        return rate >= RATE_GOAL
+    cpu = medians["Highwater", f"CPU s/GB, {load}"] / medians["Apache", f"CPU s/GB, {load}"]
+    print(f"{'held  ' if cpu <= CPU_GOAL else 'MISSED'} {cpu:.2f} of Apache's CPU per GB, at most {CPU_GOAL}")
+    return rate >= RATE_GOAL and cpu <= CPU_GOAL
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--bin", required=True)
+    parser.add_argument("--jars", default="")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--warm", type=float, default=20, help="seconds of load before Apache is measured")
+    arguments = parser.parse_args()
+    end_on_sigterm()
+    rawgen = os.path.join(arguments.bin, "rawgen")
+    with ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-large-writes-"))
+        ours: list[Broker] = []
+        for name, extra in (("Highwater", {}), ("Highwater, turned off", {"highwater.large.write.bytes": "0"})):
+            ours.append(Highwater(arguments.bin, os.path.join(folder, str(len(ours))), "fsync", rawgen, name=name, extra=extra))
+            stack.callback(ours[-1].stop)
+        apache: list[Broker] = []
+        if arguments.jars:
+            apache.append(Apache(arguments.jars, os.path.join(folder, "apache"), "page-cache", rawgen))
+            stack.callback(apache[0].stop)
+            end = time.monotonic() + arguments.warm
+            while time.monotonic() < end:
+                produce(apache[0], REQUESTS_IN_FLIGHT[-1], defaultdict(list))
+        samples = measure(folder, ours, apache, arguments.rounds)
+    return 0 if report(samples) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
