@@ -20,6 +20,8 @@ from standing import end_on_sigterm
 
 REQUESTS_IN_FLIGHT = (16, 128)
 TAILED_VALUE_BYTES, TAILED_PER_SECOND = 250_000, 200
+# After a stall, all records that are due go into one batch.
+SETTINGS = {"message.max.bytes": str(64 << 20)}
 DIRECT_WRITE_BYTES = 4 << 20
 RATE_GOAL, CPU_GOAL = 0.85, 0.25
 
@@ -99,7 +101,7 @@ def main() -> int:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-large-writes-"))
         ours: list[Broker] = []
         for name, extra in (("Highwater", {}), ("Highwater, turned off", {"highwater.large.write.bytes": "0"})):
-            ours.append(Highwater(arguments.bin, os.path.join(folder, str(len(ours))), "fsync", rawgen, name=name, extra=extra))
+            ours.append(Highwater(arguments.bin, os.path.join(folder, str(len(ours))), "fsync", rawgen, name=name, extra=SETTINGS | extra))
             stack.callback(ours[-1].stop)
         apache: list[Broker] = []
         if arguments.jars:
