@@ -5,7 +5,7 @@ project(highwater_examples LANGUAGES CXX)
 
 find_package(Highwater REQUIRED)
 
-foreach(example produce consume transfer administer)
+foreach(example produce consume work transfer administer)
   add_executable(${example} ${example}.cc)
   target_link_libraries(${example} PRIVATE Highwater::client)
 endforeach()

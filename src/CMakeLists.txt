@@ -94,9 +94,10 @@ highwater_room(client/producer DEPS foundation/compress protocol/records client/
 
 highwater_room(client/consumer DEPS foundation/compress foundation/regex protocol/records client/cluster TEST_DEPS io/sim)
 
+highwater_room(client/share DEPS client/cluster client/consumer TEST_DEPS io/sim)
 highwater_room(client/admin DEPS foundation/crypto client/cluster client/consumer TEST_DEPS io/sim)
 
-highwater_room(client DEPS client/cluster client/producer client/consumer client/admin TEST_DEPS io/sim)
+highwater_room(client DEPS client/cluster client/producer client/consumer client/share client/admin TEST_DEPS io/sim)
 highwater_room(client/library DEPS foundation/base foundation/compress foundation/crypto protocol/api protocol/messages protocol/records io io/linux
   link client)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
@@ -105,10 +106,10 @@ highwater_room(node DEPS auth/client auth/server foundation/base machines/config
   engine/fetcher engine/in_sync engine/coordination server/network server/handlers node/config)
 
 # The tools of Apache Kafka: a room each, on one frame.
-set(tools acls broker_api_versions client_metrics cluster configs console_consumer console_producer consumer_groups
+set(tools acls broker_api_versions client_metrics cluster configs console_consumer console_producer console_share_consumer consumer_groups
   consumer_perf_test delegation_tokens delete_records dump_log e2e_latency features get_offsets groups leader_election log_dirs
-  metadata_quorum metadata_shell producer_perf_test reassign_partitions topics transactions verifiable_consumer
-  verifiable_producer)
+  metadata_quorum metadata_shell producer_perf_test reassign_partitions share_groups streams_application_reset streams_groups topics
+  transactions verifiable_consumer verifiable_producer)
 highwater_room(tools/frame DEPS foundation/base foundation/wire protocol/api protocol/messages io io/linux link client)
 highwater_room(tools/questions DEPS foundation/base foundation/regex protocol/api client tools/frame LIBRARIES PkgConfig::RE2)
 highwater_room(tools/traffic DEPS foundation/base protocol/records io/linux client tools/frame tools/questions)
@@ -119,6 +120,10 @@ foreach(tool ${tools})
   highwater_room(tools/${tool} DEPS foundation/crypto protocol/api protocol/records machines/configs machines/metadata tools/frame tools/questions
     tools/traffic tools/stored)
 endforeach()
+target_link_libraries(tools_console_share_consumer PUBLIC tools_console_consumer)
+target_link_libraries(tools_share_groups PUBLIC tools_consumer_groups)
+target_link_libraries(tools_streams_groups PUBLIC tools_consumer_groups)
+target_link_libraries(tools_streams_application_reset PUBLIC tools_streams_groups)
 highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
   tools/topics node/launcher)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)

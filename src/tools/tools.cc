@@ -12,6 +12,7 @@
 #include "tools/configs/configs.h"
 #include "tools/console_consumer/console_consumer.h"
 #include "tools/console_producer/console_producer.h"
+#include "tools/console_share_consumer/console_share_consumer.h"
 #include "tools/consumer_groups/consumer_groups.h"
 #include "tools/consumer_perf_test/consumer_perf.h"
 #include "tools/delegation_tokens/delegation_tokens.h"
@@ -27,7 +28,10 @@
 #include "tools/metadata_shell/metadata_shell.h"
 #include "tools/producer_perf_test/producer_perf.h"
 #include "tools/reassign_partitions/reassign_partitions.h"
+#include "tools/share_groups/share_groups.h"
 #include "tools/status/status.h"
+#include "tools/streams_application_reset/application_reset.h"
+#include "tools/streams_groups/streams_groups.h"
 #include "tools/topics/topics.h"
 #include "tools/transactions/transactions.h"
 #include "tools/verifiable_consumer/verifiable_consumer.h"
@@ -47,6 +51,7 @@ constexpr std::array of_kafka = {
          run_configs},
     Tool{"console-consumer", "Print records", run_console_consumer},
     Tool{"console-producer", "Write lines of the standard input to a topic", run_console_producer},
+    Tool{"console-share-consumer", "Print records as a member of a share group", run_console_share_consumer},
     Tool{"consumer-groups", "Show groups of consumers, their offsets and lags; move their offsets",
          run_consumer_groups},
     Tool{"consumer-perf-test", "Measure how fast records are read", run_consumer_perf_test},
@@ -63,6 +68,10 @@ constexpr std::array of_kafka = {
     Tool{"metadata-shell", "Walk through the metadata in a snapshot or log of a stopped node", run_metadata_shell},
     Tool{"producer-perf-test", "Measure how fast records are written", run_producer_perf_test},
     Tool{"reassign-partitions", "Move replicas to other brokers and directories", run_reassign_partitions},
+    Tool{"share-groups", "Show share groups, their start offsets and lags; move their offsets", run_share_groups},
+    Tool{"streams-application-reset", "Let a Kafka Streams application process its input again",
+         run_streams_application_reset},
+    Tool{"streams-groups", "Show streams groups, their tasks and lags; move their offsets", run_streams_groups},
     Tool{"topics", "List, create, describe, alter and delete topics", run_topics},
     Tool{"transactions", "Show what producers do in transactions; end transactions that hang", run_transactions},
     Tool{"verifiable-consumer", "Read records, and tell what happens as lines of JSON", run_verifiable_consumer},

@@ -23,14 +23,15 @@ bool is_transaction_api(ApiKey key) {
 
 bool is_membership_api(ApiKey key) {
   using enum ApiKey;
-  return is_among(key, {join_group, sync_group, heartbeat, consumer_group_heartbeat});
+  return is_among(key, {join_group, sync_group, heartbeat, consumer_group_heartbeat, share_group_heartbeat});
 }
 
 bool goes_to_coordinator(ApiKey key) {
   using enum ApiKey;
   return is_transaction_api(key) || is_membership_api(key) ||
          is_among(key, {leave_group, offset_commit, offset_fetch, offset_delete, describe_groups, delete_groups,
-                        consumer_group_describe, describe_transactions});
+                        consumer_group_describe, describe_transactions, share_group_describe, streams_group_describe,
+                        describe_share_group_offsets, alter_share_group_offsets, delete_share_group_offsets});
 }
 
 Rule produce_rule(ErrorCode code) {
@@ -73,6 +74,13 @@ Rule fetch_rule(ErrorCode code) {
   return std::nullopt;
 }
 
+Rule share_fetch_rule(ErrorCode code) {
+  using enum ErrorCode;
+  // The last one comes from the share coordinator while the group's offsets are being altered.
+  if (is_among(code, {unknown_server_error, offset_not_available, fenced_state_epoch})) return ErrorAction::retry;
+  return code == corrupt_message ? Rule(ErrorAction::fail) : std::nullopt;
+}
+
 Rule membership_rule(ErrorCode code) {
   using enum ErrorCode;
   if (is_among(code,
@@ -96,6 +104,7 @@ Rule committed_offsets_rule(ErrorCode code) {
 Rule api_rule(ApiKey key, ErrorCode code) {
   if (key == ApiKey::produce) return produce_rule(code);
   if (key == ApiKey::fetch) return fetch_rule(code);
+  if (key == ApiKey::share_fetch) return share_fetch_rule(code);
   if (is_transaction_api(key)) return transaction_rule(key, code);
   if (is_membership_api(key)) return membership_rule(code);
   if (key == ApiKey::offset_commit || key == ApiKey::offset_fetch) return committed_offsets_rule(code);
@@ -108,7 +117,8 @@ Rule api_rule(ApiKey key, ErrorCode code) {
   if (classify(code) == ErrorAction::refresh_metadata &&
       is_among(key, {create_topics, delete_topics, create_partitions, describe_configs, alter_configs,
                      incremental_alter_configs, elect_leaders, alter_partition_reassignments,
-                     list_partition_reassignments, alter_replica_log_dirs, describe_log_dirs, offset_delete}))
+                     list_partition_reassignments, alter_replica_log_dirs, describe_log_dirs, offset_delete,
+                     alter_share_group_offsets, delete_share_group_offsets}))
     return ErrorAction::fail;
   // The broker has already waited, and the change may still take effect: a retry would report a false conflict.
   if (code == ErrorCode::request_timed_out &&

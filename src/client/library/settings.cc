@@ -10,6 +10,7 @@
 #include "client/cluster/setting_keys.h"
 #include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
+#include "client/library/share_settings.h"
 #include "client/producer/producer_settings.h"
 
 namespace highwater::kafka {
@@ -112,6 +113,13 @@ Result<ConsumerSettings> read_consumer_settings(const Config& config, const clie
   ConsumerSettings settings{.cluster = read_cluster(reader)};
   for (const std::string& warning : client::read_consumer(reader, settings.consumer, assignors))
     std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
+  if (reader.wrong()) return std::unexpected(*reader.wrong());
+  return settings;
+}
+
+Result<ShareSettings> read_share_settings(const Config& config) {
+  Reader reader(config);
+  ShareSettings settings{.cluster = read_cluster(reader), .consumer = client::read_share_consumer(reader)};
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }

@@ -1,19 +1,16 @@
 #include "tools/console_consumer/console_consumer.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <array>
-#include <set>
 
 #include "foundation/base/whole_number.h"
-#include "tools/console_consumer/formatter.h"
+#include "tools/console_consumer/consumer_options.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/words.h"
 #include "tools/traffic/interruption.h"
-#include "tools/traffic/producer_settings.h"
 #include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
@@ -55,8 +52,6 @@ constexpr std::array rules = {
 constexpr std::string_view purpose =
     "This tool helps to read data from Kafka topics and outputs it to standard output.";
 constexpr std::string_view logger = "org.apache.kafka.tools.consumer.ConsoleConsumer";
-constexpr std::string_view default_formatter = "org.apache.kafka.tools.consumer.DefaultMessageFormatter";
-constexpr std::string_view no_formatter = "org.apache.kafka.tools.consumer.NoOpMessageFormatter";
 
 struct Plan {
   client::ConsumerOptions consumer;
@@ -70,12 +65,6 @@ struct Plan {
   bool skips_errors = false;
 };
 
-// The value of an option that was checked to stand once.
-std::optional<std::string> text_of(const Options& options, std::string_view name) {
-  const std::vector<std::string> values = options.values(name);
-  return values.empty() ? std::nullopt : std::optional(values.front());
-}
-
 Outcome<void> check(const Options& options) {
   if (auto one = need_one_of(options, {"topic", "include"}); !one) return one;
   if (options.has("partition")) {
@@ -86,38 +75,14 @@ Outcome<void> check(const Options& options) {
     return misused("The partition is required when offset is specified.");
   }
   if (auto given = need(options, {"bootstrap-server"}); !given) return given;
-  for (const auto& [former, name] :
-       {std::pair<std::string_view, std::string_view>{"consumer-property", "command-property"},
-        {"consumer.config", "command-config"}})
-    if (options.count({former, name}) == 2)
-      return misused(fmt::format("Options --{} and --{} cannot be specified together.", former, name));
-  for (const auto& [former, name] :
-       {std::pair<std::string_view, std::string_view>{"consumer-property", "command-property"},
-        {"consumer.config", "command-config"}})
-    if (options.has(former))
-      say("Option --{} is deprecated and will be removed in a future version. Use --{} instead.\n", former, name);
-  return {};
+  return check_former_names(options, "consumer.config");
 }
 
 Outcome<Properties> read_properties(const Options& options) {
-  Outcome<Properties> file =
-      read_command_config(text_of(options, options.has("consumer.config") ? "consumer.config" : "command-config"));
+  Outcome<Properties> file = read_consumer_properties(options, "consumer.config");
   if (!file) return file;
-  const Properties extra =
-      parse_pairs(options.values(options.has("consumer-property") ? "consumer-property" : "command-property"));
-  std::set<std::string> groups;
-  if (const auto group = text_of(options, "group")) groups.insert(*group);
-  for (const Properties* each : {&std::as_const(*file), &extra})
-    if (const auto found = each->find("group.id"); found != each->end()) groups.insert(found->second);
-  if (groups.size() > 1)
-    return misused(
-        fmt::format("The group ids provided in different places (directly using '--group', via '--consumer-property', "
-                    "or via '--consumer.config') do not match. Detected group ids: '{}'",
-                    fmt::join(groups, "', '")));
-  if (!groups.empty() && options.has("partition"))
+  if (file->contains("group.id") && options.has("partition"))
     return misused("Options group and partition cannot be specified together.");
-  for (const auto& [key, value] : extra) file->insert_or_assign(key, value);
-  if (!groups.empty()) (*file)["group.id"] = *groups.begin();
   if (const auto reset = file->find("auto.offset.reset");
       reset != file->end() && options.has("from-beginning") && reset->second != "earliest")
     return terse(
@@ -149,26 +114,6 @@ Outcome<void> read_offset(const Options& options, Plan& plan) {
   return {};
 }
 
-Outcome<void> read_formatter(const Options& options, Plan& plan) {
-  const std::string wanted = text_of(options, "formatter").value_or(std::string(default_formatter));
-  if (options.count({"property", "formatter-property"}) == 2)
-    return misused("Options --property and --formatter-property cannot be specified together.");
-  if (options.has("property"))
-    say("Option --property is deprecated and will be removed in a future version. Use --formatter-property instead.\n");
-  Outcome<Properties> properties = read_command_config(text_of(options, "formatter-config"));
-  if (!properties) return misused(properties.error().text);
-  if (const auto type = text_of(options, "key-deserializer")) (*properties)["key.deserializer"] = *type;
-  if (const auto type = text_of(options, "value-deserializer")) (*properties)["value.deserializer"] = *type;
-  for (const auto& [key, value] :
-       parse_pairs(options.values(options.has("property") ? "property" : "formatter-property")))
-    properties->insert_or_assign(key, value);
-  if (wanted == no_formatter) return {};
-  Outcome<Formatter> formatter = Formatter::make(wanted, *properties);
-  if (!formatter) return std::unexpected(formatter.error());
-  plan.formatter = std::move(*formatter);
-  return {};
-}
-
 Outcome<Plan> read_plan(const Options& options) {
   for (const std::string_view once : {"topic", "include", "offset", "group", "formatter", "bootstrap-server"})
     if (const auto value = options.text(once); !value) return std::unexpected(value.error());
@@ -195,7 +140,9 @@ Outcome<Plan> read_plan(const Options& options) {
         static_cast<std::int32_t>(std::clamp<std::int64_t>(**silence, 1, plan.consumer.fetch.wait_ms_max));
   }
   plan.skips_errors = options.has("skip-message-on-error");
-  if (auto formatted = read_formatter(options, plan); !formatted) return std::unexpected(formatted.error());
+  auto formatter = read_formatter(options);
+  if (!formatter) return std::unexpected(formatter.error());
+  plan.formatter = std::move(*formatter);
   return plan;
 }
 

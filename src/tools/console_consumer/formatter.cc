@@ -74,7 +74,8 @@ Outcome<void> Formatter::add_headers(const records::Record& record, std::string&
   return {};
 }
 
-Outcome<void> Formatter::write(const client::FetchedRecord& fetched, std::int32_t partition, std::string& text) const {
+Outcome<void> Formatter::write(const client::FetchedRecord& fetched, std::int32_t partition, std::string& text,
+                               std::optional<std::int16_t> delivery_count) const {
   const records::Record& record = fetched.record;
   if (coordinator_records_) {
     const auto json = coordinator_json(*coordinator_records_, record);
@@ -107,7 +108,7 @@ Outcome<void> Formatter::write(const client::FetchedRecord& fetched, std::int32_
     end(after_offset);
   }
   if (delivery_) {
-    text += "Delivery:NOT_PRESENT";
+    text += delivery_count ? fmt::format("Delivery:{}", *delivery_count) : "Delivery:NOT_PRESENT";
     end(after_delivery);
   }
   if (epoch_) {

@@ -19,7 +19,8 @@ class Formatter {
   static Outcome<Formatter> make(std::string_view name, const Properties& properties);
 
   // Appends to `text`. Refuses bytes that are not of the type they shall be shown as.
-  Outcome<void> write(const client::FetchedRecord& record, std::int32_t partition, std::string& text) const;
+  Outcome<void> write(const client::FetchedRecord& record, std::int32_t partition, std::string& text,
+                      std::optional<std::int16_t> delivery_count = {}) const;
 
  private:
   Outcome<void> add_value(const records::Nullable& value, const Deserializer& deserializer, std::string& text) const;

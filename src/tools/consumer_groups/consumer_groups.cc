@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <array>
 
-#include "machines/configs/java_order.h"
 #include "tools/consumer_groups/describe_groups.h"
+#include "tools/consumer_groups/group_commands.h"
 #include "tools/consumer_groups/group_options.h"
 #include "tools/consumer_groups/reset_offsets.h"
 #include "tools/frame/console.h"
@@ -27,26 +27,6 @@ constexpr std::string_view purpose =
 constexpr std::array<std::string_view, 7> states = {"Stable", "PreparingRebalance", "CompletingRebalance", "Empty",
                                                     "Dead",   "Assigning",          "Reconciling"};
 constexpr std::array<std::string_view, 2> types = {"Consumer", "Classic"};
-
-// Names in any case, separated by commas, as Kafka writes them.
-template <std::size_t size>
-Outcome<std::vector<std::string>> parse_names(const Options& options, std::string_view option, std::string_view what,
-                                              const std::array<std::string_view, size>& known) {
-  const auto text = options.text(option);
-  if (!text) return std::unexpected(text.error());
-  std::vector<std::string> names;
-  if (!*text || (*text)->empty()) return names;
-  for (const std::string_view word : split(**text, ',')) {
-    const auto found = std::ranges::find_if(known, [word](std::string_view name) {
-      return lower_case(std::string(name)) == lower_case(std::string(trimmed(word)));
-    });
-    if (found == known.end())
-      return misused(
-          fmt::format("Invalid {} list '{}'. Valid {}s are: {}", what, **text, option, fmt::join(known, ", ")));
-    names.emplace_back(*found);
-  }
-  return names;
-}
 
 // kafka-consumer-groups knows groups of consumers alone.
 bool is_of_consumers(const ListedGroup& group) {
@@ -95,11 +75,6 @@ Outcome<void> list(Session& session, const Options& options) {
   return {};
 }
 
-std::string quoted_names(const std::vector<std::string>& groups) {
-  std::vector<std::string_view> names(groups.begin(), groups.end());
-  return fmt::format("'{}'", fmt::join(configs::java_order(std::move(names)), "', '"));
-}
-
 Outcome<void> remove_groups(Session& session, const std::vector<std::string>& groups) {
   std::vector<std::string> deleted;
   std::vector<std::pair<std::string, Refusal>> refused;
@@ -121,70 +96,15 @@ Outcome<void> remove_groups(Session& session, const std::vector<std::string>& gr
   return {};
 }
 
-void tell_deletion(const std::string& group, const Refusal& refusal) {
-  constexpr std::array of_partitions = {api::ErrorCode::group_subscribed_to_topic,
-                                        api::ErrorCode::topic_authorization_failed,
-                                        api::ErrorCode::unknown_topic_or_partition};
-  if (refusal.type.empty()) {
-    say("Request succeeded for deleting offsets from group {}.\n", group);
-  } else if (holds(of_partitions, refusal.code)) {
-    say("\nError: Encountered some partition-level error, see the follow-up details.\n");
-  } else {
-    say("\nError: {}\n", refusal.text);
-  }
-}
-
-// A row for each partition, and one without a number for a topic that does not exist.
-Outcome<void> remove_offsets(Session& session, const Options& options) {
-  const auto group = options.text("group");
-  if (!group) return std::unexpected(group.error());
-  std::map<PartitionName, std::optional<Refusal>> results;
-  PartitionNames partitions;
-  for (const std::string& text : options.values("topic")) {
-    const bool numbered = text.find(':') != std::string::npos;
-    const auto found = numbered ? parse_numbered(text) : parse_partitions(session, {text});
-    if (found) {
-      partitions.insert(found->begin(), found->end());
-    } else if (numbered) {
-      return std::unexpected(found.error());
-    } else {
-      results[{text, -1}] = found.error();
-    }
-  }
-  constexpr std::string_view call = "deleteConsumerGroupOffsets";
-  const auto deleted = session.call(call, admin::delete_group_offsets(session.admin(), **group, partitions));
-  Refusal first;
-  for (const PartitionName& partition : partitions) {
-    std::optional<Refusal>& result = results[partition];
-    if (!deleted) {
-      result = deleted.error();
-    } else if (const admin::Status& status = deleted->at(partition); !status) {
-      result = session.refusal(status.error(), call);
-    }
-    if (result && first.type.empty()) first = *result;
-  }
-  if (!deleted && first.type.empty()) first = deleted.error();
-  tell_deletion(**group, first);
-  std::size_t width = 15;
-  for (const auto& [partition, result] : results) width = std::max(width, partition.topic.size());
-  say("\n{:<{}} {:<10} {:<15}", "TOPIC", width, "PARTITION", "STATUS");
-  for (const auto& [partition, result] : results)
-    say("\n{:<{}} {:<10} {:<15}", partition.topic, width, partition.index < 0 ? "-" : std::to_string(partition.index),
-        result ? "Error: " + result->as_thrown() : "Successful");
-  say("\n");
-  return {};
-}
-
 Outcome<void> work(const Options& options) {
-  Outcome<Connection> connection = read_connection(options);
-  if (!connection) return std::unexpected(at_run_time(connection.error()));
-  const auto session = Session::open(*connection);
+  const auto session = open_group_session(options);
   if (!session) return std::unexpected(session.error());
-  const auto limit = options.long_integer("timeout");
-  if (!limit) return std::unexpected(limit.error());
-  (*session)->limit_calls(Duration::from_ms(limit->value_or(30'000)));
   if (options.has("list")) return list(**session, options);
-  if (options.has("delete-offsets")) return remove_offsets(**session, options);
+  if (options.has("delete-offsets")) {
+    const auto group = options.text("group");
+    if (!group) return std::unexpected(group.error());
+    return remove_offsets(**session, **group, options.values("topic"));
+  }
   const auto groups = chosen_groups(**session, options);
   if (!groups) return std::unexpected(groups.error());
   if (options.has("describe")) return describe_groups(**session, options, *groups);

@@ -100,15 +100,6 @@ void print_offsets(const std::string& group, const std::vector<Row>& rows, bool 
   say("\n");
 }
 
-// "bills:0;orders:0,1"
-std::string assignment_text(const PartitionNames& partitions) {
-  std::map<std::string, std::vector<std::int32_t>> topics;
-  for (const PartitionName& partition : partitions) topics[partition.topic].push_back(partition.index);
-  std::vector<std::string> texts;
-  for (const auto& [topic, indexes] : topics) texts.push_back(fmt::format("{}:{}", topic, fmt::join(indexes, ",")));
-  return texts.empty() ? "-" : fmt::format("{}", fmt::join(texts, ";"));
-}
-
 struct MemberWidths {
   std::size_t group = 15, member = 15, instance = 17, host = 15, client = 15, current = 20, target = 20;
 };
@@ -182,6 +173,14 @@ void print_state(const std::string& group, const GroupDescription& description, 
 }
 
 }  // namespace
+
+std::string assignment_text(const PartitionNames& partitions) {
+  std::map<std::string, std::vector<std::int32_t>> topics;
+  for (const PartitionName& partition : partitions) topics[partition.topic].push_back(partition.index);
+  std::vector<std::string> texts;
+  for (const auto& [topic, indexes] : topics) texts.push_back(fmt::format("{}:{}", topic, fmt::join(indexes, ",")));
+  return texts.empty() ? "-" : fmt::format("{}", fmt::join(texts, ";"));
+}
 
 Outcome<void> describe_groups(Session& session, const Options& options, const std::vector<std::string>& groups) {
   Described described;

@@ -60,13 +60,10 @@ Outcome<void> check_reset(const Options& options) {
         "are scripting this command and want to keep the current default behavior without prompting.\n");
   if (options.count({"group", "all-groups"}) == 0)
     return misused("Option [reset-offsets] takes one of these options: [all-groups], [group]");
-  for (const std::string_view one :
-       {"to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "shift-by", "from-file"})
-    for (const std::string_view other : scenarios)
-      if (other != one)
-        if (auto alone = exclude(options, one, {other}); !alone) return alone;
-  return {};
+  return check_one_scenario(options);
 }
+
+}  // namespace
 
 Outcome<void> check_describe(const Options& options) {
   if (options.count({"group", "all-groups"}) == 0)
@@ -77,7 +74,14 @@ Outcome<void> check_describe(const Options& options) {
   return {};
 }
 
-}  // namespace
+Outcome<void> check_one_scenario(const Options& options) {
+  for (const std::string_view one :
+       {"to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "shift-by", "from-file"})
+    for (const std::string_view other : scenarios)
+      if (other != one)
+        if (auto alone = exclude(options, one, {other}); !alone) return alone;
+  return {};
+}
 
 OptionRules group_rules() { return rules; }
 

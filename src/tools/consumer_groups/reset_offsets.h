@@ -1,4 +1,4 @@
-// kafka-consumer-groups --reset-offsets: where groups shall go on. Kafka: org.apache.kafka.tools.OffsetsUtils.
+// kafka-consumer-groups --reset-offsets: where groups shall go on.
 #pragma once
 
 #include <string>

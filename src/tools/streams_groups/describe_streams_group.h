@@ -1,0 +1,12 @@
+// The tables of kafka-streams-groups --describe.
+#pragma once
+
+#include "client/admin/streams_groups.h"
+#include "tools/frame/session.h"
+
+namespace highwater::tools {
+
+Outcome<admin::StreamsGroupDescription> describe_streams_group(Session& session, const std::string& id);
+Outcome<void> print_streams_group(Session& session, const Options& options, const std::string& id);
+
+}  // namespace highwater::tools

@@ -1,0 +1,12 @@
+// The options of kafka-streams-groups.
+#pragma once
+
+#include "tools/frame/options.h"
+
+namespace highwater::tools {
+
+OptionRules streams_group_rules();
+// Which options need and exclude each other.
+Outcome<void> check_streams_options(const Options& options);
+
+}  // namespace highwater::tools
