@@ -64,7 +64,8 @@ highwater_room(engine/partition DEPS foundation/base protocol/api protocol/recor
   machines/metadata machines/replica io engine/storage engine/log_dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
 highwater_room(engine/log_cleaner DEPS foundation/base machines/log io engine/routing engine/storage engine/log_dirs engine/partition
   TEST_DEPS engine/test_node)
-highwater_room(engine/replica_manager DEPS foundation/base protocol/records machines/metadata machines/replica machines/quota io
+highwater_room(engine/integrity DEPS foundation/base protocol/records machines/log io engine/storage engine/partition TEST_DEPS io/sim)
+highwater_room(engine/replica_manager DEPS engine/integrity foundation/base protocol/records machines/metadata machines/replica machines/quota io
   engine/routing engine/storage engine/log_dirs engine/partition engine/log_cleaner LIBRARIES PkgConfig::ABSL
   TEST_DEPS io/linux engine/test_node)
 # The storage side of a broker, for the tests of several modules.
@@ -72,6 +73,8 @@ add_library(engine_test_node STATIC engine/test_node/test_node.cc)
 target_link_libraries(engine_test_node PUBLIC engine_replica_manager io_sim doctest_main)
 highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replica_manager
   engine/membership)
+highwater_room(engine/repair DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata io link
+  engine/integrity engine/replica_manager engine/membership)
 highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/quota
   io link engine/routing engine/storage engine/replica_manager
   TEST_DEPS io/sim io/linux engine/test_node)
@@ -103,7 +106,7 @@ highwater_room(client/library DEPS foundation/base foundation/compress foundatio
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
 highwater_room(node DEPS auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
-  engine/fetcher engine/in_sync engine/coordination server/network server/handlers node/config)
+  engine/fetcher engine/repair engine/in_sync engine/coordination server/network server/handlers node/config)
 
 # The tools of Apache Kafka: a room each, on one frame.
 set(tools acls broker_api_versions client_metrics cluster configs console_consumer console_producer console_share_consumer consumer_groups
@@ -126,8 +129,9 @@ target_link_libraries(tools_streams_groups PUBLIC tools_consumer_groups)
 target_link_libraries(tools_streams_application_reset PUBLIC tools_streams_groups)
 highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
   tools/topics node/launcher)
+highwater_room(tools/verify DEPS protocol/messages protocol/records link tools/cli)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
-highwater_room(tools DEPS ${tool_rooms} tools/cli tools/status)
+highwater_room(tools DEPS ${tool_rooms} tools/verify tools/cli tools/status)
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads TEST_DEPS io/linux)

@@ -88,6 +88,15 @@ groups:
           description: >-
             Producers wait for the slowest in-sync disk. Check `iostat -x`, the volume's IOPS limit and other users of the disk.
             Throttle running reassignments, or move partitions away.
+      - alert: HighwaterDamagedSegments
+        expr: highwater_log_damaged_segments > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged segments that it has not repaired."
+          description: >-
+            Its log names each file and why the repair fails. Start the other replicas, free disk space for one segment, or
+            restore the file from a backup. Then run `highwater verify` on the topic and check the disk.
       - alert: HighwaterCoreSaturated
         expr: rate(highwater_core_cpu_seconds_total[5m]) > 0.9
         for: 15m

@@ -102,6 +102,14 @@ tests:
         exp_samples: [{labels: '{alertname="HighwaterSlowFsync"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'highwater_log_damaged_segments{job="a",instance="n"}', values: 0x20 1x40}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterDamagedSegments"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'highwater_core_cpu_seconds_total{job="a",instance="n"}', values: 0+50x20 1058+58x40}
     promql_expr_test:
       - *quiet

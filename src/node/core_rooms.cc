@@ -71,6 +71,12 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   fetching.security = deps_.security.inter_broker();
   fetcher_.emplace(engine::Fetcher::Deps{deps_.cores, deps_.self, host_, publisher_.image(), deps_.log},
                    std::move(fetching));
+  engine::RepairOptions repairing = repair_options(deps_.settings, deps_.cores.count());
+  repairing.security = deps_.security.inter_broker();
+  repairer_.emplace(
+      engine::Repairer::Deps{reactor_, host_, *controller_, publisher_.image(),
+                             deps_.log.named("kafka.log.LogRepair", broker_context(deps_.settings, "LogRepair"))},
+      repairing);
   server::FetchSessionOptions sessions;
   sessions.core = deps_.self;
   sessions.cores = deps_.cores.count();
@@ -166,6 +172,7 @@ void CoreRooms::serve(engine::ProducerIdOwner owner) {
   producer_ids_->set_owner(owner);
   in_sync_changes_->set_owner(owner.broker, owner.epoch);
   fetcher_->begin(owner.epoch);
+  repairer_->begin(owner.epoch);
   server_->serve();
 }
 

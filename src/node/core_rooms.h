@@ -20,6 +20,7 @@
 #include "engine/membership/controller_channel.h"
 #include "engine/membership/producer_ids.h"
 #include "engine/metadata_log/metadata_publisher.h"
+#include "engine/repair/repairer.h"
 #include "engine/replica_manager/partition_router.h"
 #include "engine/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
@@ -91,7 +92,8 @@ class CoreRooms {
   io::Task<void> load(std::vector<engine::FoundLog> found);
   void serve(engine::ProducerIdOwner owner);
   CoreComponents components() const {
-    return {&reactor_, {&*server_}, &host_, &coordination_, &*fetcher_, &*fetch_sessions_, &*share_partitions_};
+    return {&reactor_,         {&*server_},         &host_,     &coordination_, &*fetcher_,
+            &*fetch_sessions_, &*share_partitions_, &*repairer_};
   }
 
   io::Task<void> stop_serving();
@@ -119,6 +121,7 @@ class CoreRooms {
   std::optional<engine::SharePartitions> share_partitions_;
   std::optional<engine::InSyncChanges> in_sync_changes_;
   std::optional<engine::Fetcher> fetcher_;
+  std::optional<engine::Repairer> repairer_;
   std::optional<server::FetchSessions> fetch_sessions_;
   std::optional<server::TopicCreation> topic_creation_;
   std::optional<CoordinationFeed> coordination_feed_;

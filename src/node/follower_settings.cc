@@ -19,4 +19,16 @@ engine::FetcherOptions fetcher_options(const configs::BrokerSettings& settings) 
   return options;
 }
 
+engine::RepairOptions repair_options(const configs::BrokerSettings& settings, std::size_t cores) {
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  engine::RepairOptions options;
+  options.node_id = settings.node_id;
+  options.listener = settings.inter_broker_listener_name;
+  options.scrub.bytes_per_second =
+      static_cast<double>(config.integer("highwater.scrub.bytes.per.second")) / static_cast<double>(cores);
+  options.scrub.interval = Duration::from_ms(config.integer("highwater.scrub.interval.ms"));
+  options.scrub.initial_delay = settings.log.initial_task_delay;
+  return options;
+}
+
 }  // namespace highwater::node

@@ -36,6 +36,7 @@
 #include "tools/transactions/transactions.h"
 #include "tools/verifiable_consumer/verifiable_consumer.h"
 #include "tools/verifiable_producer/verifiable_producer.h"
+#include "tools/verify/verify.h"
 
 namespace highwater::tools {
 namespace {
@@ -82,6 +83,7 @@ constexpr std::array cli_verbs = {
     Tool{"produce", "Write each line of the standard input as a record", run_produce},
     Tool{"consume", "Print the records of a topic", run_consume},
     Tool{"group", "List, show and delete groups of consumers", run_group},
+    Tool{"verify", "Compare the replicas of a topic", run_verify},
     Tool{"status", "Check the health of a cluster", run_status},
 };
 

@@ -34,6 +34,7 @@ import mixed_assignors  # noqa: E402
 import mixed_authorization  # noqa: E402
 import mixed_brokers  # noqa: E402
 import mixed_quorum  # noqa: E402
+import mixed_repair  # noqa: E402
 import old_broker as old_brokers  # noqa: E402
 import raised_quorum  # noqa: E402
 import rolling_takeover  # noqa: E402
@@ -329,6 +330,7 @@ def run_alone(arguments, apache, folder):
         ("node by node", take_over),
         ("node by node, secured", lambda own, log: rolling_takeover.run(arguments.binary, apache, own, 1, log, secure=True)),
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
+        ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("words", count_words),
         ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),

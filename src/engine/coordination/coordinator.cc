@@ -120,7 +120,11 @@ io::Task<void> Coordinator::load(std::uint64_t life) {
     if (loaded.error() == ErrorCode::corrupt_message) {
       deps_.logger.error("Failed to load metadata from {}: a batch cannot be read; its {} are not served", name, what_);
       state_ = State::failed;
-      co_return;
+      // A good copy may still appear, for example when another replica returns.
+      if (partition_.integrity.damaged.empty()) co_return;
+      while (!partition_.integrity.damaged.empty()) co_await reactor_.sleep_until(reactor_.now() + pause);
+      if (life != life_) co_return;
+      state_ = State::loading;
     }
     // Other failures may pass: the start of the log may have moved, or there is no room for a moment.
     co_await reactor_.sleep_until(reactor_.now() + pause);

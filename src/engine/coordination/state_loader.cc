@@ -44,7 +44,7 @@ class Replay {
     for (std::size_t left = records_per_slice; left > 0;) {
       const auto batch = scanner_.next();
       if (!batch.has_value()) return Step::done;
-      if (!batch->has_header()) return Step::damaged;
+      if (!batch->has_header() || !batch->view().crc_ok()) return Step::damaged;
       const records::BatchView view = batch->view();
       const Offset after = view.last_offset() + 1;
       if (view.base_offset() > next_ && HW_PLANTED("compacted_state_refused")) return Step::damaged;

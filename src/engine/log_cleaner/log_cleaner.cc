@@ -87,7 +87,8 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::evaluate(TopicPartition id) 
   HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
   const bool may_begin = hosted != nullptr && hosted->settings.cleanup_compact && hosted->is_online() &&
                          !hosted->future.has_value() && !hosted->users.is_awaited() &&
-                         !hosted->partition->is_uncleanable && !skipped_.contains(id);
+                         !hosted->partition->is_uncleanable && hosted->partition->integrity.damaged.empty() &&
+                         !skipped_.contains(id);
   if (!may_begin) co_return std::nullopt;
   hosted->users.begin();
   const auto dirty = co_await find_due(*hosted->partition);
@@ -183,6 +184,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       partition.is_uncleanable = true;
       logger_.warn("The log {} cannot be cleaned. Marking its partition ({}) as uncleanable: {}",
                    partition.identity().path, name, report.trouble);
+      partitions_.report_suspect(partition.identity().id, no_offset);
       co_return;
     case CompactionPass::End::no_room:
       logger_.warn("Cleaning of log {} ended for want of space; it is tried again", name);

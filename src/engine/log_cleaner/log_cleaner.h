@@ -3,7 +3,7 @@
 // sleeps for log.cleaner.backoff.ms. Each replica compacts independently. Kafka: LogCleaner, LogCleanerManager.
 //
 // A pass aborts when another task waits for exclusive access to the log. A corrupt log is reported once and skipped
-// until it is reopened.
+// until it is repaired or reopened.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/integrity/checked_read.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -87,6 +88,8 @@ void ReadProcessor::note_response(const Call& call, const std::vector<ReadOutcom
     const auto serving = partitions_.serving(call.parts[i].partition);
     if (serving.has_value() && outcomes[i].error == ErrorCode::none)
       (*serving)->partition->note_sent(call.options.replica, outcomes[i]);
+    if (serving.has_value() && outcomes[i].file.length != 0)
+      (*serving)->partition->integrity.sent_unchecked[call.options.replica] = call.parts[i].offset;
     if (leader_throttle_.covers(call.parts[i].partition)) leader_throttle_.record(outcomes[i].size(), reactor_.now());
   }
 }
@@ -174,12 +177,12 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
     if (!bounds.readable || is_throttled(partition, options)) continue;
     hosted.users.begin();
     const ReadLimits limits = budget.limits(part, bounds.upper);
-    auto found = co_await partition.store().read(limits);
+    CheckedRead checked(reactor_, partitions_, hosted);
+    auto found = co_await checked.read(limits, options.replica);
     hosted.users.end();
     if (!found.has_value()) {
       outcome = {};
-      outcome.error =
-          found.error() == StoreError::out_of_range ? ErrorCode::offset_out_of_range : ErrorCode::kafka_storage_error;
+      outcome.error = found.error();
       continue;
     }
     budget.took(found->bytes);

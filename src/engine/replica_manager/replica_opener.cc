@@ -86,6 +86,11 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
   if (hosted.is_online()) {
     hosted.partition->configure(hosted.settings);
     hosted.partition->assign(hosted.assignment);
+    // No leader has had this epoch, so it comes from a damaged batch. It would keep the replica from following.
+    const LogStore& store = hosted.partition->store();
+    if (const auto latest = store.admission().epochs().latest();
+        latest && latest->epoch > hosted.assignment.leader_epoch)
+      partitions_.report_suspect(hosted.assignment.partition, store.segment_base_of(latest->start_offset));
     const std::size_t directory = hosted.partition->identity().directory;
     if (health_.directory(directory).id != hosted.assignment.directory)
       misplaced_.push_back({hosted.assignment.partition, directory});

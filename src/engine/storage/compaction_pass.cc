@@ -50,6 +50,8 @@ struct CompactionPass::Work {
 
   Slice window;
   std::vector<Batch> batches;
+  Offset next_offset = 0;  // the least that the next batch of the segment may have
+  Offset segment_end = 0;
   bool is_full = false;
   std::optional<std::pair<std::size_t, std::string>> trouble;  // where in the window, and what
   std::vector<log::BatchFacts> kept;
@@ -63,8 +65,20 @@ struct CompactionPass::Work {
   void begin() { sieve.emplace(terms, log::NewestOffsets(limits, keys_max, seed)); }
   void end() { sieve.reset(); }
 
+  // No checksum covers a base offset. With a wrong one, a pass would keep the wrong record of a key.
+  bool is_in_order(const records::RawBatch& raw) {
+    const Offset last = raw.has_header() ? raw.view().last_offset() : raw.first_field();
+    if (raw.first_field() < next_offset || last < next_offset || last >= segment_end) {
+      trouble.emplace(raw.position, "its offsets are out of order");
+      return false;
+    }
+    next_offset = last + 1;
+    return true;
+  }
+
   void note_keys() {
     for (const Batch& batch : batches) {
+      if (!is_in_order(batch.raw)) return;
       const auto room = sieve->note_keys(batch.raw);
       if (!room.has_value()) {
         trouble.emplace(batch.raw.position, room.error().text);
@@ -85,6 +99,7 @@ struct CompactionPass::Work {
       run_start = run_end = 0;
     };
     for (const Batch& batch : batches) {
+      if (!is_in_order(batch.raw)) return;
       auto sifted = sieve->sift(batch.raw, batch.producers);
       if (!sifted.has_value()) {
         trouble.emplace(batch.raw.position, sifted.error().text);
@@ -211,6 +226,8 @@ io::Task<bool> CompactionPass::note_keys() {
   for (Segment* at = store_.segment_at(terms_.dirty.begin); at != nullptr && at->base < terms_.dirty.end;) {
     const Segment* next = store_.segment_after(at->base);
     const Offset end = next == nullptr ? terms_.dirty.end : next->base;
+    work_->next_offset = at->base;
+    work_->segment_end = next == nullptr ? INT64_MAX : next->base;
     const bool goes_on = co_await note_keys_of(*at);
     if (!goes_on) co_return false;
     if (work_->is_full) break;
@@ -348,6 +365,9 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
   if (!modified.has_value()) co_return failed(segment.log.path(), modified.error());
   output.modified = *modified;
   expect_aborted(segment.base, end);
+  const Segment* next = store_.segment_after(segment.base);
+  work_->next_offset = segment.base;
+  work_->segment_end = next == nullptr ? INT64_MAX : next->base;
   SegmentScanner scanner(reactor_, segment.log, 0, segment.written, scan_window_bytes, SegmentScanner::Reader::worker);
   for (;;) {
     auto more = co_await scanner.load();

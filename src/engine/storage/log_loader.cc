@@ -11,6 +11,7 @@
 #include "engine/storage/producer_rebuild.h"
 #include "engine/storage/segment_scanner.h"
 #include "foundation/base/planted.h"
+#include "machines/log/offset_jump.h"
 
 namespace highwater::engine {
 
@@ -29,6 +30,22 @@ bool is_of_segment(std::string_view kind) { return kind == suffix::log || is_ind
 // names nothing that would have to go.
 bool is_swap(std::string_view kind) {
   return kind.ends_with(suffix::swap) && is_of_segment(kind.substr(0, kind.size() - suffix::swap.size()));
+}
+
+// Whether a batch of the segment jumps over the recovery point.
+io::Task<io::IoResult<bool>> has_jump(io::Reactor& reactor, Segment& segment, log::FlushedLog flushed) {
+  SegmentScanner scanner(reactor, segment.log, 0, segment.written);
+  for (Offset end = segment.base; end < flushed.recovery_point;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value() || !*more) co_return more;
+    while (const auto batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      if (facts.base_offset < end || facts.last_offset < facts.base_offset || facts.last_offset == INT64_MAX) continue;
+      if (log::jumps_over(flushed, facts, end)) co_return true;
+      end = facts.last_offset + 1;
+    }
+  }
+  co_return false;
 }
 
 }  // namespace
@@ -445,6 +462,14 @@ io::Task<Result<Offset>> LogLoader::load_cleanly() {
   if (!read.has_value()) co_return std::unexpected(read.error());
   active.largest_is_counted = true;
   if (lost_below_recovery_point(end)) co_return std::unexpected(ends_too_early(active.log.path(), end));
+  if (end > plan_.recovery_point) {  // unusual after a clean stop
+    const log::FlushedLog flushed{plan_.recovery_point, is_compacted()};
+    auto jumps = co_await has_jump(store_.reactor_, active, flushed);
+    if (!jumps.has_value()) co_return std::unexpected(broken(active.log.path(), jumps.error()));
+    if (*jumps)
+      co_return std::unexpected(damaged(fmt::format("{} is damaged: its offsets skip {}, where the log was closed",
+                                                    active.log.path(), plan_.recovery_point)));
+  }
   if (end - 1 - active.base > log::relative_offset_max) {
     auto pieces = co_await plan_pieces(active, INT64_MAX);
     if (!pieces.has_value()) co_return std::unexpected(pieces.error());

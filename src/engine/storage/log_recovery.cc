@@ -8,11 +8,18 @@
 #include "engine/storage/log_loader.h"
 #include "engine/storage/producer_rebuild.h"
 #include "engine/storage/segment_scanner.h"
+#include "machines/log/offset_jump.h"
 #include "protocol/records/legacy.h"
 
 namespace highwater::engine {
 
 using io::IoError;
+
+namespace {
+
+constexpr const char* offsets_taken = "its offsets are taken";
+
+}  // namespace
 
 const char* LogLoader::damage_of_bytes(const records::RawBatch& batch) {
   if (!batch.is_current()) {
@@ -32,8 +39,8 @@ const char* LogLoader::damage_of(const records::RawBatch& batch, const Segment& 
   const char* why = damage_of_bytes(batch);
   if (why != nullptr) return why;
   const log::BatchFacts facts = log::facts_of(batch);
-  if (facts.base_offset < end && batch.is_current()) return "its offsets are taken";
-  if (facts.last_offset < end) return "its offsets are taken";
+  if (facts.base_offset < end && batch.is_current()) return offsets_taken;
+  if (facts.last_offset < end) return offsets_taken;
   if (facts.last_offset - segment.base > log::relative_offset_max)
     return "its offset is too far from the segment's base";
   return nullptr;
@@ -107,6 +114,7 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
   segment.indexes_are_loaded(Segment::Eviction::never);
   SegmentScanner scanner(store_.reactor_, segment.log, 0, file_size);
   const char* why = nullptr;
+  Offset gap_begin = INT64_MAX;  // of a gap before the last valid batch
   while (why == nullptr) {
     auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
@@ -115,6 +123,9 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
       why = damage_of(*batch, segment, store_.end());
       if (why != nullptr) break;
       const log::BatchFacts facts = log::facts_of(*batch);
+      if (log::jumps_over({plan_.recovery_point, is_compacted()}, facts, store_.end())) why = "its offset is too high";
+      if (why != nullptr) break;
+      gap_begin = facts.base_offset > store_.end() ? store_.end() : INT64_MAX;
       segment.note(facts, store_.segment_rules());
       const log::Admission::Applied applied = store_.admission_.apply(facts);
       if (applied.epochs_changed) store_.epochs_dirty_ = true;
@@ -129,8 +140,10 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
     if (is_overlong()) co_return valid;
   }
   if (valid != file_size) {
+    // An overlap after a gap means that the earlier batch has a wrong base offset, so the log end is unknown.
+    const bool doubts_end = why == offsets_taken && gap_begin < plan_.recovery_point;
     if (why == nullptr) why = "incomplete";
-    const Offset end = store_.admission_.log_end();
+    const Offset end = doubts_end ? gap_begin : store_.admission_.log_end();
     if (end < plan_.recovery_point)
       co_return std::unexpected(damaged(
           fmt::format("{} is damaged at byte {} ({}), where offset {} should be, although everything below {} was "

@@ -51,6 +51,11 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.response.write.timeout.ms", int32, "-1", "1..|-1", medium, read_only, built,
      "Longest time in which a client takes no byte of an answer; its connection is closed then. -1 is "
      "connections.max.idle.ms, and less when memory is short."},
+    {"highwater.scrub.bytes.per.second", int64, "8388608", "0..", medium, read_only, built,
+     "Rate at which a broker reads its segments in the background to find damage. 0 turns the scrubber off."},
+    {"highwater.scrub.interval.ms", int32, "86400000", "100..", medium, read_only, built,
+     "Least time between the starts of two passes of the scrubber. The first starts after log.initial.task.delay.ms, "
+     "or after this time if it is shorter."},
     {"highwater.tail.bytes", int64, "33554432", "4096..", medium, read_only, built,
      "Memory per core for the newest bytes of its logs, from which readers at the end are served."},
     {"log.durability", string, "fsync", "fsync|page-cache", high, cluster_wide, built,

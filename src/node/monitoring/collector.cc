@@ -8,6 +8,7 @@
 #include "engine/fetcher/fetcher.h"
 #include "engine/partition/hosted_partitions.h"
 #include "engine/quorum/quorum.h"
+#include "engine/repair/repairer.h"
 #include "engine/share/share_leader.h"
 #include "engine/share/share_node.h"
 #include "engine/share/share_partitions.h"
@@ -56,6 +57,7 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   if (core.replicas == nullptr) return;
   out.sync_latency += core.replicas->counters().store.sync_latency;
   out.replication_bytes_in += core.fetcher->counters().copied_bytes;
+  out.repair.push_back(core.repairer->counters());
   out.fetch_sessions += core.fetch_sessions->size();
   out.fetch_session_evictions += core.fetch_sessions->evictions();
   out.shares += core.shares->leader().counters();

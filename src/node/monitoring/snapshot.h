@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/quorum/quorum_metrics.h"
+#include "engine/repair/options.h"
 #include "engine/share/share_metrics.h"
 #include "server/network/server_metrics.h"
 
@@ -75,6 +76,7 @@ struct Snapshot {
   std::size_t offline_replicas = 0;
   Offset follower_lag_max = 0;
   metrics::Histogram sync_latency;
+  std::vector<engine::RepairCounters> repair;  // by core
   std::vector<std::string> online_directories;
   std::size_t offline_directories = 0;
 

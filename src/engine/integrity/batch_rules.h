@@ -1,0 +1,44 @@
+// Decides whether a stored batch is sound. Pure. The CRC leaves out four fields, which are checked by other means:
+//
+//   length, magic   a wrong one breaks the framing or the CRC
+//   base offset     must lie within the segment and after the previous batch
+//   leader epoch    must agree with the log's epoch cache
+//
+// A base offset that moves within a gap of a compacted log cannot be detected on one replica.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "machines/log/epochs.h"
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::engine {
+
+struct BatchRules {
+  Offset base = 0;  // of the segment
+  Offset limit = INT64_MAX;
+  log::EpochCache epochs = {};  // empty: not checked
+  Epoch epoch_max = INT32_MAX;
+  bool is_compacted = false;
+  Offset recovery_point = 0;  // only for a log that is not open, whose end is unknown
+};
+
+enum class Fault : std::uint8_t { framing, checksum, offset_too_low, offset_too_high, leader_epoch, missing };
+std::string_view text_of(Fault fault);
+
+// `next` is the offset after the previous batch.
+std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const BatchRules& rules);
+
+struct SoundPrefix {
+  std::size_t bytes = 0;
+  Offset next_offset = no_offset;
+  bool has_fault = false;  // behind it
+};
+// The batches of a read that may be served. One that follows a gap counts only once its successor confirms its offset;
+// the caller vouches for the offset of the first.
+SoundPrefix sound_prefix(ByteView batches, const BatchRules& rules);
+
+}  // namespace highwater::engine

@@ -1,0 +1,127 @@
+#include "engine/integrity/segment_scan.h"
+
+#include <doctest/doctest.h>
+
+#include "engine/integrity/segment_access.h"
+#include "engine/storage/test_store.h"
+
+namespace highwater::engine {
+namespace {
+
+constexpr const char* first_segment = "/log/00000000000000000000.log";
+constexpr std::size_t small_batch = 69;  // of a record with one byte
+
+io::Task<ScanReport> scan_first(StoreProgram& p) {
+  const SegmentAccess access(p.store);
+  Segment& segment = access.holding(0);
+  const BatchRules rules{.limit = access.limit_of(segment), .epochs = p.store.admission().epochs()};
+  const ScanExtent extent{.end = segment.written, .window_bytes = 100};
+  ScanObserver observer;
+  auto report = co_await scan_segment(p.reactor, segment.log, extent, rules, observer);
+  REQUIRE(report.has_value());
+  co_return *report;
+}
+
+io::Task<void> open_empty(StoreProgram& p) {
+  const auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+}
+
+io::Task<void> flip_every_bit(StoreProgram& p) {
+  co_await open_empty(p);
+  p.append(4, 3, 1);
+  (void)co_await p.store.flush();
+  REQUIRE(p.store.size_bytes() == 4 * small_batch);
+  ScanReport report = co_await scan_first(p);
+  CHECK(report.damage.empty());
+  for (std::size_t bit = 0; bit < 4 * small_batch * 8; ++bit) {
+    CAPTURE(bit);
+    p.disk.flip_bit(first_segment, bit / 8, static_cast<int>(bit % 8));
+    report = co_await scan_first(p);
+    p.disk.flip_bit(first_segment, bit / 8, static_cast<int>(bit % 8));
+    REQUIRE(report.damage.size() == 1);
+    const DamagedRange& range = report.damage.front();
+    REQUIRE((range.begin <= bit / 8 && bit / 8 < range.end && range.end - range.begin <= 2 * small_batch));
+    REQUIRE(range.begin == static_cast<std::size_t>(range.first) * small_batch);
+    REQUIRE(range.end == static_cast<std::size_t>(range.past) * small_batch);
+  }
+}
+
+TEST_CASE("every flipped bit of a segment is found, with the bytes and offsets that it affects") {
+  Box box;
+  run(box.machine, flip_every_bit);
+}
+
+std::vector<std::uint8_t> batch_at(Offset offset, ByteView value) {
+  records::BatchOptions options;
+  options.base_offset = offset;
+  options.leader_epoch = 0;
+  records::NewRecord record;
+  record.value = records::Nullable::of(value);
+  return records::single_record_batch(options, record);
+}
+
+io::Task<void> hide_batch_in_value(StoreProgram& p) {
+  co_await open_empty(p);
+  const auto outer = batch_at(0, batch_at(1, as_bytes("forged")));
+  p.add(outer);
+  p.append(2);
+  (void)co_await p.store.flush();
+  p.disk.flip_bit(first_segment, records::header::length, 6);
+  const ScanReport report = co_await scan_first(p);
+  REQUIRE(report.damage.size() == 1);
+  CHECK(report.damage.front().begin == 0);
+  CHECK(report.damage.front().end >= outer.size());
+}
+
+TEST_CASE("a batch inside the value of a damaged record does not become part of the log") {
+  Box box;
+  run(box.machine, hide_batch_in_value);
+}
+
+TEST_CASE("a read ends before a batch whose offset follows a gap and is not confirmed") {
+  const auto prefix_of = [](std::initializer_list<Offset> offsets) {
+    std::vector<std::uint8_t> bytes;
+    for (const Offset offset : offsets)
+      for (const std::uint8_t byte : batch_at(offset, as_bytes("v"))) bytes.push_back(byte);
+    return sound_prefix(bytes, {});
+  };
+  CHECK(prefix_of({5, 6, 7}).next_offset == 8);
+  CHECK(prefix_of({5, 9, 10}).next_offset == 11);
+  CHECK(prefix_of({5, 9, 20}).next_offset == 10);
+  const SoundPrefix moved = prefix_of({5, 70, 7});
+  CHECK((moved.next_offset == 6 && moved.bytes == small_batch && moved.has_fault));
+}
+
+io::Task<void> refuse_after_crash(StoreProgram& p) {
+  const auto opened = co_await p.store.open(unclean(20));
+  REQUIRE(!opened.has_value());
+  CHECK(opened.error().cause == OpenFailure::Cause::damage);
+}
+
+io::Task<void> refuse_after_stop(StoreProgram& p) {
+  const OpenPlan plan{.was_closed_cleanly = true, .recovery_point = 20};
+  const auto opened = co_await p.store.open(plan);
+  REQUIRE(!opened.has_value());
+  CHECK(opened.error().cause == OpenFailure::Cause::damage);
+}
+
+TEST_CASE("a base offset that jumps upwards neither cuts a log nor moves its end") {
+  const char* last_segment = "/log/00000000000000000015.log";
+  for (const bool is_compacted : {false, true}) {
+    for (const auto& [number, script] :
+         {std::pair{2U, &refuse_after_crash}, std::pair{4U, &refuse_after_crash}, std::pair{4U, &refuse_after_stop}}) {
+      Box box;
+      run(box.machine, twenty_batches_closed);
+      REQUIRE(box.machine.disk().flip_bit(last_segment, number * 370 + 6, 2));
+      const auto damaged = box.machine.disk().content(last_segment);
+      configs::TopicSettings settings = small_segments();
+      settings.cleanup_compact = is_compacted;
+      run(box.machine, script, settings);
+      CHECK(box.machine.disk().content(last_segment) == damaged);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace highwater::engine

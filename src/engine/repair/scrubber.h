@@ -1,0 +1,34 @@
+// Reads every segment of one core's logs, the active ones too, at a limited rate, and reports those that fail the
+// checks of batch_rules.h. A pass begins once per interval, or when the previous one ends if that took longer.
+#pragma once
+
+#include "engine/repair/options.h"
+#include "engine/repair/segment_target.h"
+#include "foundation/base/log.h"
+
+namespace highwater::engine {
+
+class Scrubber final : private ScanObserver {
+ public:
+  Scrubber(io::Reactor& reactor, Logger logger, SegmentTargets& targets, RepairCounters& counters,
+           ScrubOptions options);
+
+ private:
+  io::Task<void> run();
+  io::Task<void> scrub_all();
+  io::Task<void> scrub_log(TopicPartition id);
+  // Whether the segment is known to be sound.
+  io::Task<bool> scrub_segment(SegmentTarget target);
+  io::Task<bool> after_window(std::uint64_t bytes) override;
+  io::Task<void> pay_for(std::uint64_t bytes);
+
+  io::Reactor& reactor_;
+  Logger logger_;
+  SegmentTargets& targets_;
+  RepairCounters& counters_;
+  ScrubOptions options_;
+  const SegmentTarget* current_ = nullptr;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

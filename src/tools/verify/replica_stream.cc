@@ -1,0 +1,110 @@
+#include "tools/verify/replica_stream.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "link/call.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+
+namespace highwater::tools {
+
+namespace {
+
+using api::ErrorCode;
+
+constexpr std::int32_t fetch_bytes = 1 << 20;
+constexpr Duration patience = Duration::from_seconds(15);
+
+}  // namespace
+
+Result<ReplicaStream::Fetched> ReplicaStream::fetch(Offset from, std::int32_t max_bytes) {
+  const auto channel = session_->wait(session_->cluster().channel(broker_));
+  if (!channel.has_value()) return failure(fmt::format("broker {} cannot be reached", broker_));
+  messages::FetchRequest request;
+  request.max_bytes = max_bytes;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_id = partition_.topic_id;
+  auto& wanted = topic.partitions.emplace_back();
+  wanted.partition = partition_.index;
+  wanted.fetch_offset = from;
+  wanted.partition_max_bytes = max_bytes;
+  const auto response = session_->wait(link::call<messages::FetchResponse>(*channel, std::move(request), {}));
+  if (!response.has_value()) return failure(fmt::format("broker {} does not respond", broker_));
+  const messages::FetchResponse& value = response->value;
+  if (value.error_code != 0) return Fetched{.error = api::error_from_wire(value.error_code)};
+  if (value.responses.empty() || value.responses.front().partitions.empty())
+    return Fetched{.error = ErrorCode::throttling_quota_exceeded};
+  const auto& data = value.responses.front().partitions.front();
+  if (data.error_code != 0) return Fetched{.error = api::error_from_wire(data.error_code)};
+  start_ = std::max(start_, data.log_start_offset);
+  high_watermark_ = data.high_watermark;
+  if (!data.records.has_value() || data.records->empty()) return Fetched{};
+  return Fetched{.records = Slice::copy_of(data.records->view())};
+}
+
+// Only a successful fetch tells the log start offset of a follower.
+Result<void> ReplicaStream::open(Offset end) {
+  Attempts attempts(session_->reactor(), patience);
+  for (;;) {
+    const auto fetched = fetch(end, 1);
+    if (!fetched.has_value()) return std::unexpected(fetched.error());
+    const ErrorCode error = fetched->error;
+    if (error == ErrorCode::none && high_watermark_ >= end) break;
+    if (error != ErrorCode::topic_authorization_failed && attempts.again()) continue;
+    if (error == ErrorCode::none || error == ErrorCode::offset_out_of_range || error == ErrorCode::offset_not_available)
+      return failure(fmt::format("broker {} has not reached offset {}", broker_, end));
+    return failure(fmt::format("broker {} responds with {}", broker_, api::error_name(error)));
+  }
+  next_ = std::max(next_, start_);
+  return {};
+}
+
+Result<const LogEntry*> ReplicaStream::peek(Offset end) {
+  while (entries_.empty() && next_ < end)
+    if (auto filled = fill(end); !filled.has_value()) return std::unexpected(std::move(filled.error()));
+  return entries_.empty() || entries_.front().offset >= end ? nullptr : &entries_.front();
+}
+
+Result<void> ReplicaStream::fill(Offset end) {
+  Attempts attempts(session_->reactor(), patience);
+  for (;;) {
+    const auto fetched = fetch(next_, fetch_bytes);
+    if (!fetched.has_value()) return std::unexpected(fetched.error());
+    const ErrorCode error = fetched->error;
+    if (error == ErrorCode::none && !fetched->records.empty()) return decode(fetched->records.view());
+    if (error == ErrorCode::none && high_watermark_ >= end) {
+      next_ = end;
+      return {};
+    }
+    if (error == ErrorCode::corrupt_message)
+      return failure(fmt::format("broker {} is damaged at offset {}", broker_, next_));
+    // Retention may have overtaken the reader.
+    if (const Offset before = next_; error == ErrorCode::offset_out_of_range && open(end) && next_ > before) return {};
+    if (attempts.again()) continue;
+    if (error == ErrorCode::none) return failure(fmt::format("broker {} has not reached offset {}", broker_, end));
+    return failure(fmt::format("broker {} responds with {} at offset {}", broker_, api::error_name(error), next_));
+  }
+}
+
+// Apache brokers return damaged bytes as they are.
+Result<void> ReplicaStream::decode(ByteView records) {
+  const Offset from = next_;
+  records::BatchScanner scanner(records);
+  while (const auto batch = scanner.next()) {
+    const Offset last = batch->has_header() ? batch->view().last_offset() : batch->first_field();
+    const std::size_t entries_before = entries_.size();
+    if (last < next_ || last == INT64_MAX || !add_entries(*batch, compaction_, entries_)) {
+      entries_.resize(entries_before);
+      break;
+    }
+    next_ = last + 1;
+  }
+  if (next_ == from) return failure(fmt::format("broker {} is damaged at offset {}", broker_, from));
+  while (!entries_.empty() && entries_.front().offset < from) entries_.pop_front();
+  return {};
+}
+
+}  // namespace highwater::tools

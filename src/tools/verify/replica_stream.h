@@ -1,0 +1,49 @@
+// The committed entries of one replica, leader or follower, in order. Errors that pass, such as those during a repair
+// or an election, are retried for a while.
+#pragma once
+
+#include <deque>
+#include <string>
+
+#include "foundation/base/result.h"
+#include "tools/frame/session.h"
+#include "tools/verify/comparison.h"
+
+namespace highwater::tools {
+
+class ReplicaStream {
+ public:
+  ReplicaStream(Session& session, TopicPartition partition, NodeId broker, Compaction compaction)
+      : session_(&session), partition_(partition), broker_(broker), compaction_(compaction) {}
+
+  // Waits until the replica has reached `end`, and moves to its log start offset.
+  Result<void> open(Offset end);
+  // The next entry, or null if there is none below `end`.
+  Result<const LogEntry*> peek(Offset end);
+  void pop() { entries_.pop_front(); }
+
+  NodeId broker() const { return broker_; }
+  Offset start() const { return start_; }
+  Offset high_watermark() const { return high_watermark_; }
+
+ private:
+  struct Fetched {
+    api::ErrorCode error = api::ErrorCode::none;
+    Slice records = {};
+  };
+  Result<Fetched> fetch(Offset from, std::int32_t max_bytes);
+  // Reads on, unless the rest below `end` was compacted away.
+  Result<void> fill(Offset end);
+  Result<void> decode(ByteView records);
+
+  Session* session_;
+  TopicPartition partition_;
+  NodeId broker_;
+  Compaction compaction_;
+  Offset start_ = 0;
+  Offset high_watermark_ = 0;
+  Offset next_ = 0;
+  std::deque<LogEntry> entries_;
+};
+
+}  // namespace highwater::tools

@@ -1,0 +1,140 @@
+#include "tools/verify/verify.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "tools/cli/target.h"
+#include "tools/frame/console.h"
+#include "tools/frame/shown.h"
+#include "tools/questions/offsets.h"
+#include "tools/questions/resource_configs.h"
+#include "tools/topics/describe_topics.h"
+#include "tools/verify/replica_stream.h"
+
+namespace highwater::tools {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::array rules = {
+    ArgumentRule{"topic", "", Takes::text, Need::required, "Its name."},
+    ArgumentRule{"--partition", "-p", Takes::integer, Need::none, "Only this partition."},
+    server_rule,
+    config_rule,
+    output_rule,
+};
+constexpr ProgramRule program{"highwater verify",
+                              "Reads every replica of a topic and compares them. Exits with 1 unless all are equal.",
+                              rules,
+                              {}};
+
+Result<void> compare_up_to(Offset end, std::vector<ReplicaStream>& streams, ReplicaComparison& comparison) {
+  std::vector<const LogEntry*> heads(streams.size());
+  std::vector<ReplicaComparison::Held> held;
+  for (;;) {
+    Offset offset = end;
+    for (std::size_t i = 0; i < streams.size(); ++i) {
+      const auto head = streams[i].peek(end);
+      if (!head.has_value()) return std::unexpected(head.error());
+      heads[i] = *head;
+      if (*head != nullptr) offset = std::min(offset, (*head)->offset);
+    }
+    if (offset == end) return {};
+    held.clear();
+    for (std::size_t i = 0; i < streams.size(); ++i) {
+      if (heads[i] != nullptr && heads[i]->offset == offset) {
+        held.push_back({streams[i].broker(), *heads[i]});
+        streams[i].pop();
+      } else if (streams[i].start() <= offset) {
+        held.push_back({streams[i].broker(), std::nullopt});
+      }
+    }
+    if (auto difference = comparison.compare(held)) return failure(std::move(*difference));
+  }
+}
+
+Result<void> verify_partition(std::vector<ReplicaStream> streams, Offset end, Compaction compaction) {
+  for (ReplicaStream& stream : streams)
+    if (auto opened = stream.open(end); !opened.has_value()) return opened;
+  ReplicaComparison comparison(compaction);
+  auto compared = compare_up_to(end, streams, comparison);
+  // A record that arrived during the comparison may have overwritten a missing one.
+  if (compared.has_value() && comparison.unexplained().has_value())
+    compared = compare_up_to(std::ranges::max(streams, {}, &ReplicaStream::high_watermark).high_watermark(), streams,
+                             comparison);
+  if (auto missing = comparison.unexplained(); compared.has_value() && missing.has_value())
+    return failure(std::move(*missing));
+  return compared;
+}
+
+Outcome<TopicDescription> find_partitions(Session& session, const std::string& name, std::optional<std::int32_t> only) {
+  const Outcome<Catalog> catalog = ask_catalog(session);
+  if (!catalog) return std::unexpected(catalog.error());
+  if (const auto names = names_of(*catalog); !names.contains(name)) return unlisted_topic(session, name, names);
+  auto described = describe_topics(session, {name}, std::nullopt);
+  if (!described) return std::unexpected(described.error());
+  TopicDescription topic = std::move(described->front());
+  if (!only.has_value()) return topic;
+  std::erase_if(topic.partitions, [&only](const PartitionDescription& one) { return one.index != *only; });
+  if (topic.partitions.empty()) return terse(fmt::format("Topic '{}' has no partition {}.", shown(name), *only));
+  return topic;
+}
+
+Outcome<Compaction> compaction_of(Session& session, const std::string& topic) {
+  const auto configs = describe_resource(session, {ConfigKind::topic, topic});
+  if (!configs) return std::unexpected(configs.error());
+  const bool is_compacted = std::ranges::any_of(*configs, [](const ConfigEntry& config) {
+    return config.name == "cleanup.policy" && config.value.value_or("").contains("compact");
+  });
+  return is_compacted ? Compaction::on : Compaction::off;
+}
+
+// Whether all replicas are equal.
+Outcome<bool> verify_topic(const Arguments& arguments) {
+  const Outcome<Target> target = open_target(arguments);
+  if (!target) return std::unexpected(target.error());
+  Session& session = *target->session;
+  const auto topic = find_partitions(session, arguments.text("topic").value_or(""), arguments.integer("--partition"));
+  if (!topic) return std::unexpected(topic.error());
+  const auto compaction = compaction_of(session, topic->name);
+  if (!compaction) return std::unexpected(compaction.error());
+  PartitionNames names;
+  for (const PartitionDescription& partition : topic->partitions) names.insert({topic->name, partition.index});
+  const Outcome<Offsets> ends = available_offsets(session, names, OffsetTime::latest);
+  if (!ends) return std::unexpected(ends.error());
+
+  bool all_equal = true;
+  std::vector<Json> rows;
+  for (const PartitionDescription& partition : topic->partitions) {
+    std::vector<ReplicaStream> streams;
+    for (const NodeId broker : partition.replicas)
+      streams.emplace_back(session, TopicPartition{topic->id, partition.index}, broker, *compaction);
+    const auto end = ends->find({topic->name, partition.index});
+    Result<void> verdict = failure("its leader is not available");
+    if (end != ends->end()) verdict = verify_partition(std::move(streams), end->second, *compaction);
+    all_equal = all_equal && verdict.has_value();
+    rows.push_back(Json{{"partition", partition.index},
+                        {"replicas", partition.replicas},
+                        {"next_offset", end != ends->end() ? Json(end->second) : Json()},
+                        {"result", verdict.has_value() ? "equal" : verdict.error().text}});
+  }
+  write_out(rows_text(rows, target->output));
+  return all_equal;
+}
+
+}  // namespace
+
+int run_verify(std::span<const std::string> words) {
+  const auto arguments = Arguments::read(program, words);
+  if (!arguments) return tell_person(program, arguments.error());
+  const Outcome<bool> all_equal = verify_topic(*arguments);
+  if (!all_equal) return tell_person(all_equal.error());
+  const int status = end_well();
+  return *all_equal ? status : 1;
+}
+
+}  // namespace highwater::tools

@@ -1,0 +1,117 @@
+"""Segment files with flipped bits, and a cluster that has to repair them."""
+
+import glob
+import os
+import struct
+import subprocess
+from dataclasses import dataclass
+
+from clusters import placements_of
+from config_requests import SET, TOPIC, incremental_alter
+from kafka_wire import Connection, crc32c, varint
+from waiting import PATIENCE, until
+
+# Byte ranges of a batch. The checksum covers only the last one.
+FIELDS = {"base offset": (0, 8), "length": (8, 12), "leader epoch": (12, 16), "magic": (16, 17), "checksum": (17, 21), "body": (21, None)}
+QUICK_CHECKPOINTS = {"log.flush.offset.checkpoint.interval.ms": "200", "replica.high.watermark.checkpoint.interval.ms": "200"}
+
+
+@dataclass(frozen=True)
+class Batch:
+    path: str
+    position: int
+    size: int
+    offset: int
+
+
+def content(path):
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def segments(node, partition):
+    return sorted(glob.glob(os.path.join(node.data, partition, "*.log")))
+
+
+def log_bytes(node, partition):
+    """None while a file is being replaced."""
+    try:
+        return b"".join(content(path) for path in segments(node, partition))
+    except FileNotFoundError:
+        return None
+
+
+def batches(node, partition):
+    found = []
+    for path in segments(node, partition):
+        data, position = content(path), 0
+        while position < len(data):
+            offset, length = struct.unpack_from(">qi", data, position)
+            found.append(Batch(path, position, length + 12, offset))
+            position += length + 12
+    return found
+
+
+def flip(bits):
+    """`bits` holds (path, byte, bit). Each file gets one write, so that no repair begins between two flips."""
+    for path in {path for path, _, _ in bits}:
+        data = bytearray(content(path))
+        for _, byte, bit in (one for one in bits if one[0] == path):
+            data[byte] ^= 1 << bit
+        with open(path, "r+b", buffering=0) as file:
+            file.write(data)
+
+
+def last_byte(batch):
+    return batch.path, batch.position + batch.size - 2, 0
+
+
+def keyed_batch(pairs):
+    records = bytearray()
+    for delta, (key, value) in enumerate(pairs):
+        body = b"\0" + varint(0) + varint(delta) + varint(len(key)) + key + varint(len(value)) + value + varint(0)
+        records += varint(len(body)) + body
+    tail = struct.pack(">hiqqqhii", 0, len(pairs) - 1, 1, 1, -1, -1, -1, len(pairs)) + records
+    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
+
+
+def wait_in_sync(cluster, topic):
+    def look():
+        placements = placements_of(cluster, topic)
+        return placements if placements and all(one.leader >= 0 and len(one.in_sync) == len(one.replicas) for one in placements) else None
+
+    return until(PATIENCE, f"all replicas of {topic} in sync", look)
+
+
+def create(cluster, topic, assignment, settings=None):
+    cluster.create_topic(topic, assignment)
+    changes = [(key, SET, value) for key, value in {"internal.segment.bytes": "3000", "retention.ms": "-1", **(settings or {})}.items()]
+    with Connection(cluster.brokers()[0].port) as connection:
+        until(PATIENCE, f"the settings of {topic}", lambda: incremental_alter(connection, [(TOPIC, topic, changes)])[0][2] == 0)
+    wait_in_sync(cluster, topic)
+
+
+def write(cluster, topic, index, written):
+    """Sends each batch to the partition's leader."""
+    with Connection(cluster.nodes[wait_in_sync(cluster, topic)[index].leader].port) as connection:
+        for batch in written:
+            until(PATIENCE, f"a write to {topic}", lambda batch=batch: connection.produce_batch(topic, index, batch)[0] == 0)
+
+
+def wait_checkpointed(node, partition):
+    """Until the recovery point and the high watermark on disk are behind the last batch."""
+    topic, _, index = partition.rpartition("-")
+    last = batches(node, partition)[-1].offset
+
+    def covers(name):
+        path = os.path.join(node.data, name)
+        lines = [line.split() for line in content(path).decode().splitlines()] if os.path.exists(path) else []
+        return any(line[:2] == [topic, index] and int(line[2]) > last for line in lines)
+
+    until(PATIENCE, f"the checkpoints of {partition}",
+          lambda: covers("recovery-point-offset-checkpoint") and covers("replication-offset-checkpoint"))
+
+
+def verify(cluster, topic, *arguments):
+    server = next(node for node in cluster.brokers() if node.process is not None).bootstrap
+    return subprocess.run([cluster.binary, "verify", topic, "-b", server, *arguments], capture_output=True, text=True, timeout=2 * PATIENCE)
