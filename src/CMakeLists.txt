@@ -34,7 +34,7 @@ highwater_room(machines/share DEPS foundation/base protocol/api machines/configs
 highwater_room(machines/txn DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs machines/metadata
   machines/coordination)
 highwater_room(machines/group DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
-  machines/metadata machines/coordination LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH PkgConfig::RE2)
+  machines/metadata machines/coordination machines/share_state LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH PkgConfig::RE2)
 highwater_room(io DEPS foundation/base)
 highwater_room(io/tls DEPS foundation/base foundation/regex io LIBRARIES PkgConfig::SSL PkgConfig::CRYPTO TEST_DEPS io/linux)
 highwater_room(io/sim DEPS foundation/base io LIBRARIES PkgConfig::XXHASH)
@@ -138,7 +138,7 @@ highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads TEST_
 highwater_room(node/launcher DEPS foundation/base io/linux)
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
   node/config)
-highwater_room(node/init DEPS foundation/base protocol/records machines/configs machines/group io/linux engine/metadata_log node/config)
+highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/metadata_log node/config)
 highwater_room(node/process DEPS node/daemon node/launcher foundation/base io/linux engine/metadata_log node/config node/format node node/monitoring LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)

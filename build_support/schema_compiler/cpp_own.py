@@ -12,14 +12,18 @@ OWNING = ("string", "bytes")
 
 # What the coordinator of a group takes, on the core of the group's partition.
 COORDINATED = {
+    "AlterShareGroupOffsetsRequest",
     "ConsumerGroupHeartbeatRequest",
     "DeleteGroupsRequest",
+    "DeleteShareGroupOffsetsRequest",
     "HeartbeatRequest",
     "JoinGroupRequest",
     "LeaveGroupRequest",
     "OffsetCommitRequest",
     "OffsetDeleteRequest",
     "OffsetFetchRequest",
+    "ShareGroupHeartbeatRequest",
+    "StreamsGroupHeartbeatRequest",
     "SyncGroupRequest",
     "TxnOffsetCommitRequest",
 }
@@ -55,9 +59,12 @@ DECIDED = {
     "UpdateRaftVoterResponse",
 }
 
+# Records that a coordinator keeps as they are.
+STORED = {"StreamsGroupTopologyValue"}
+
 
 def wanted(message: Message) -> bool:
-    if message.name in DECIDED:
+    if message.name in DECIDED | STORED:
         return True
     return message.kind == "request" and ("controller" in message.listeners or message.name in COORDINATED)
 

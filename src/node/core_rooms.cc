@@ -134,6 +134,9 @@ void CoreRooms::connect_share_state(const Hosts& hosts) {
   share_persister_.emplace(
       engine::ShareStateClient::Deps{reactor_, *share_state_, publisher_.image(), create_topic, deps_.settings.node_id,
                                      deps_.settings.inter_broker_listener_name, deps_.security.inter_broker()});
+  end_offsets_.emplace(reactor_, publisher_.image(), deps_.settings.node_id, deps_.settings.inter_broker_listener_name,
+                       deps_.security.inter_broker());
+  doors_.end_offsets = &*end_offsets_;
   coordination_.use_share_persister(*share_persister_);
   doors_.share_state = &*share_state_;
   doors_.share_persister = &*share_persister_;

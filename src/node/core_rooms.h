@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/coordination/coordination_host.h"
+#include "engine/coordination/end_offset_client.h"
 #include "engine/coordination/group_door.h"
 #include "engine/coordination/markers.h"
 #include "engine/coordination/share_state_client.h"
@@ -110,6 +111,7 @@ class CoreRooms {
   engine::CoordinationHost coordination_;
   std::optional<engine::PartitionRouter> partitions_;
   std::optional<engine::GroupDoor> groups_;
+  std::optional<engine::EndOffsetClient> end_offsets_;
   std::optional<engine::ControllerChannel> controller_;
   std::optional<engine::ProducerIds> producer_ids_;
   std::optional<engine::TxnPeers> txn_peers_;

@@ -10,8 +10,8 @@ from pathlib import Path
 from harness import BINARY, NodeTest, run
 
 from clusters import CONTROLLER, Cluster, placement_of
-from group_client import Speaker, find_coordinator
-from kafka_wire import crc32c, string, varint
+from group_client import Speaker
+from kafka_wire import crc32c
 from servers import free_ports
 from waiting import PATIENCE, until
 
@@ -21,12 +21,6 @@ LIST_OFFSETS, OFFSET_COMMIT, LIST_GROUPS, INIT_PRODUCER_ID = 2, 8, 16, 22
 def sealed(batch):
     """The batch with its checksum recomputed."""
     return batch[:17] + struct.pack(">I", crc32c(batch[21:])) + batch[21:]
-
-
-def keyed_batch(offset, key):
-    record = b"\0" + varint(0) + varint(0) + varint(len(key)) + key + varint(2) + b"\0\0" + varint(0)
-    tail = struct.pack(">hiqqqhii", 0, 0, 0, 0, -1, -1, -1, 1) + varint(len(record)) + record
-    return sealed(struct.pack(">qiibI", offset, 9 + len(tail), 0, 2, 0) + tail)
 
 
 class OperatorCases(NodeTest):
@@ -125,20 +119,6 @@ class OperatorCases(NodeTest):
             patched, rest = patched + sealed(rest[:size]), rest[size:]
         segment.write_bytes(patched)
         self.refused(run("dev", "--data", self.data, "--port", "0"), 1, "topic archive", "tiered storage")
-
-    def test_share_and_streams_groups_are_reported_and_listed(self):
-        node = self.dev("--override", "offsets.topic.num.partitions=1")
-        find_coordinator(self.speaker(node), "any")
-        node.kill()
-        Path(self.data, "__consumer_offsets-0", f"{0:020}.log").write_bytes(
-            keyed_batch(0, struct.pack(">h", 11) + string("work")) + keyed_batch(1, struct.pack(">h", 17) + string("count")))
-        report = run("init", "--from", self.config(share_coordinator_state_topic_min_isr="1")).stdout
-        for line in ("warning +Share group work", "warning +Streams group count", "waits +share.coordinator"):
-            self.assertRegex(report, line)
-        node = self.dev()
-        node.wait_for("Share group work")
-        groups = self.speaker(node).call(LIST_GROUPS, 5, {})["Groups"]
-        self.assertEqual({group["GroupId"]: group["GroupType"] for group in groups}, {"work": "share", "count": "streams"})
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ void CoordinationHost::on_leading(Partition& partition) {
   if (identity.topic == api::group_offsets_topic) {
     std::unique_ptr<GroupCoordinator>& groups = groups_[identity.id];
     if (!is_kept(groups, partition))
-      groups = std::make_unique<GroupCoordinator>(deps_of(deps_.of_groups), settings_.groups, partition);
+      groups = std::make_unique<GroupCoordinator>(deps_of(deps_.of_groups), settings_.groups, of_groups_, partition);
   } else if (identity.topic == api::transaction_state_topic) {
     std::unique_ptr<TxnCoordinator>& transactions = transactions_[identity.id];
     if (!is_kept(transactions, partition))

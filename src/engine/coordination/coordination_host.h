@@ -15,8 +15,6 @@
 
 namespace highwater::engine {
 
-class SharePersister;
-
 struct CoordinationSettings {
   GroupCoordination groups;
   TxnCoordination transactions;
@@ -40,14 +38,15 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
 
   // Before the first partition is assigned.
   void help_transactions(TxnCoordinator::Help help) { help_ = help; }
-  void use_share_persister(SharePersister& persister) { share_persister_ = &persister; }
-  SharePersister& share_persister() { return *share_persister_; }
+  void use_share_persister(SharePersister& persister) { of_groups_.persister = &persister; }
+  SharePersister& share_persister() { return *of_groups_.persister; }
 
   // Null when this core coordinates none of the groups, or transactional ids, of that partition.
   GroupCoordinator* find_groups(const TopicPartition& partition);
   TxnCoordinator* find_transactions(const TopicPartition& partition);
   ShareCoordinator* find_shares(const TopicPartition& partition);
   const auto& group_coordinators() const { return groups_; }
+  const group::Rebalances& rebalances() const { return of_groups_.rebalances; }
   // Client requests pass through here before they look for their coordinator.
   HeldRequests& requests() { return requests_; }
   void configure(CoordinationSettings settings);
@@ -65,7 +64,7 @@ class CoordinationHost final : public LeadershipListener, public MetadataListene
   Deps deps_;
   CoordinationSettings settings_;
   TxnCoordinator::Help help_;
-  SharePersister* share_persister_ = nullptr;
+  GroupCoordinator::Shared of_groups_;
   Deadlines deadlines_;
   std::map<TopicPartition, std::unique_ptr<GroupCoordinator>> groups_;
   std::map<TopicPartition, std::unique_ptr<TxnCoordinator>> transactions_;

@@ -3,14 +3,15 @@
 #include <utility>
 #include <vector>
 
+#include "engine/coordination/share_persister.h"
 #include "io/on_worker.h"
 
 namespace highwater::engine {
 
 using api::ErrorCode;
 
-GroupCoordinator::GroupCoordinator(Deps deps, const GroupCoordination& settings, Partition& partition)
-    : Coordinator(std::move(deps), partition, "groups"), settings_(settings) {
+GroupCoordinator::GroupCoordinator(Deps deps, const GroupCoordination& settings, Shared& shared, Partition& partition)
+    : Coordinator(std::move(deps), partition, "groups"), settings_(settings), shared_(shared) {
   begin_load();
 }
 
@@ -94,6 +95,32 @@ void GroupCoordinator::take_answers(std::vector<Release>& releases) {
 
 void GroupCoordinator::do_errands() {
   while (auto job = groups().take_pattern_job()) spawn(match_patterns(std::move(*job), life()));
+  while (auto job = groups().take_share_state_job()) spawn(run_share_state_job(std::move(*job), life()));
+  const group::Rebalances started = groups().take_rebalances();
+  shared_.rebalances.share += started.share;
+  shared_.rebalances.streams += started.streams;
+}
+
+// The record that announces the job is committed first, so that a successor knows of all state that may exist.
+io::Task<void> GroupCoordinator::run_share_state_job(group::ShareStateJob job, std::uint64_t life) {
+  constexpr std::size_t in_flight_max = 1000;
+  auto committed = reactor().make_future<ErrorCode>();
+  answer_when_committed(
+      [promise = std::move(committed.first)](ErrorCode error) mutable { promise.complete(told_to_clients(error)); });
+  const ErrorCode error = co_await std::move(committed.second);
+  for (auto& call : job.calls) call.outcome.error = error;
+  for (std::size_t next = 0; error == ErrorCode::none && next < job.calls.size() && is_active(life);) {
+    std::vector<io::Future<share_state::Outcome>> calls;
+    for (std::size_t i = next; i < job.calls.size() && calls.size() < in_flight_max; ++i)
+      calls.push_back(shared_.persister->call({job.group, job.calls[i].partition}, job.calls[i].operation));
+    for (io::Future<share_state::Outcome>& call : calls) {
+      share_state::Outcome outcome = co_await std::move(call);
+      job.calls[next++].outcome = std::move(outcome);
+    }
+  }
+  if (!is_active(life)) co_return;
+  groups().on_share_state_job_done(job, now());
+  after_step();
 }
 
 namespace {

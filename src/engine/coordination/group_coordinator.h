@@ -12,6 +12,8 @@
 
 namespace highwater::engine {
 
+class SharePersister;
+
 // Whoever waits for the answer to one request to a machine.
 class GroupWaiter {
  public:
@@ -29,7 +31,12 @@ struct GroupCoordination {
 
 class GroupCoordinator final : public Coordinator {
  public:
-  GroupCoordinator(Deps deps, const GroupCoordination& settings, Partition& partition);
+  // One for all coordinators of a core.
+  struct Shared {
+    SharePersister* persister = nullptr;  // set before the first partition is assigned
+    group::Rebalances rebalances;
+  };
+  GroupCoordinator(Deps deps, const GroupCoordination& settings, Shared& shared, Partition& partition);
   // Requests that wait are refused with NOT_COORDINATOR.
   ~GroupCoordinator() override;
 
@@ -61,8 +68,10 @@ class GroupCoordinator final : public Coordinator {
   void do_errands() override;
   void refuse_all(api::ErrorCode error) override;
   io::Task<void> match_patterns(group::PatternJob job, std::uint64_t life);
+  io::Task<void> run_share_state_job(group::ShareStateJob job, std::uint64_t life);
 
   const GroupCoordination& settings_;
+  Shared& shared_;
   std::map<coordination::RequestId, std::unique_ptr<GroupWaiter>> waiters_;
   coordination::RequestId last_request_ = 0;
 };

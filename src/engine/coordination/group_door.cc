@@ -2,13 +2,17 @@
 
 #include "engine/coordination/coordination_host.h"
 #include "protocol/api/internal_topics.h"
+#include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/consumer_group_heartbeat_request.h"
 #include "protocol/messages/delete_groups_request.h"
+#include "protocol/messages/delete_share_group_offsets_request.h"
 #include "protocol/messages/heartbeat_request.h"
 #include "protocol/messages/join_group_request.h"
 #include "protocol/messages/leave_group_request.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_delete_request.h"
+#include "protocol/messages/share_group_heartbeat_request.h"
+#include "protocol/messages/streams_group_heartbeat_request.h"
 #include "protocol/messages/sync_group_request.h"
 #include "protocol/messages/txn_offset_commit_request.h"
 
@@ -68,6 +72,14 @@ struct Asking {
     machine.on_transactional_commit(request, caller, what, now);
   }
   void hand_over(const OffsetDeleteRequest& what) const { machine.on_offset_delete(request, caller, what, now); }
+  void hand_over(const ShareGroupHeartbeatRequest& what) const {
+    machine.on_share_heartbeat(request, caller, what, now);
+  }
+  void hand_over(const StreamsGroupHeartbeatRequest& what) const {
+    machine.on_streams_heartbeat(request, caller, what, now);
+  }
+  void hand_over(const AlterShareGroupOffsetsRequest& what) const { machine.on_alter_share_offsets(request, what); }
+  void hand_over(const DeleteShareGroupOffsetsRequest& what) const { machine.on_delete_share_offsets(request, what); }
   void hand_over(const DeleteGroupsRequest& what) const { machine.on_delete_groups(request, caller, what, now); }
 };
 
@@ -119,5 +131,17 @@ template io::Future<Coordinated<OffsetDeleteResponse>> GroupDoor::ask(std::strin
                                                                       group::Caller);
 template io::Future<Coordinated<DeleteGroupsResponse>> GroupDoor::ask(std::string_view, const DeleteGroupsRequest&,
                                                                       group::Caller);
+template io::Future<Coordinated<ShareGroupHeartbeatResponse>> GroupDoor::ask(std::string_view,
+                                                                             const ShareGroupHeartbeatRequest&,
+                                                                             group::Caller);
+template io::Future<Coordinated<group::StreamsHeartbeatAnswer>> GroupDoor::ask(std::string_view,
+                                                                               const StreamsGroupHeartbeatRequest&,
+                                                                               group::Caller);
+template io::Future<Coordinated<AlterShareGroupOffsetsResponse>> GroupDoor::ask(std::string_view,
+                                                                                const AlterShareGroupOffsetsRequest&,
+                                                                                group::Caller);
+template io::Future<Coordinated<DeleteShareGroupOffsetsResponse>> GroupDoor::ask(std::string_view,
+                                                                                 const DeleteShareGroupOffsetsRequest&,
+                                                                                 group::Caller);
 
 }  // namespace highwater::engine

@@ -30,9 +30,8 @@ class GroupDoor {
   // `hosts[i]` is the host of core i; `image` the newest that this core has applied.
   GroupDoor(Cores& cores, CoreIndex self, std::vector<CoordinationHost*> hosts, const metadata::ImageHandle& image);
 
-  // Requests that change something: Join, Sync, Heartbeat, Leave, ConsumerGroupHeartbeat, OffsetCommit, OffsetDelete
-  // and DeleteGroups (of one group). The request is copied: it may borrow from a frame that is gone before the answer
-  // comes.
+  // Requests that change something: the group protocols, changes of offsets, and DeleteGroups (of one group). The
+  // request is copied: it may borrow from a frame that is gone before the answer comes.
   template <class Response, class Request>
   io::Future<Coordinated<Response>> ask(std::string_view group, const Request& request, group::Caller caller);
 

@@ -9,13 +9,18 @@
 
 #include "machines/coordination/machine.h"
 #include "machines/group/topic_patterns.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
+#include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/delete_groups_response.h"
+#include "protocol/messages/delete_share_group_offsets_response.h"
 #include "protocol/messages/heartbeat_response.h"
 #include "protocol/messages/join_group_response.h"
 #include "protocol/messages/leave_group_response.h"
 #include "protocol/messages/offset_commit_response.h"
 #include "protocol/messages/offset_delete_response.h"
+#include "protocol/messages/share_group_heartbeat_response.h"
+#include "protocol/messages/streams_group_heartbeat_response.h"
 #include "protocol/messages/sync_group_response.h"
 #include "protocol/messages/txn_offset_commit_response.h"
 
@@ -25,10 +30,34 @@ using coordination::Now;
 using coordination::RequestId;
 using coordination::StateRecord;
 
+// Status codes in the response to StreamsGroupHeartbeat.
+enum class StreamsStatus : std::int8_t {
+  stale_topology = 0,
+  missing_source_topics = 1,
+  incorrectly_partitioned_topics = 2,
+  missing_internal_topics = 3,
+  shutdown_application = 4,
+  assignment_delayed = 5,
+};
+
+struct StreamsHeartbeatAnswer {
+  messages::StreamsGroupHeartbeatResponse response;
+  // The handler creates them, with the client's identity.
+  std::vector<messages::CreateTopicsRequest::CreatableTopic> missing_topics;
+};
+
+// How many group epochs were started.
+struct Rebalances {
+  std::uint64_t share = 0;
+  std::uint64_t streams = 0;
+};
+
 using Answer =
     std::variant<messages::JoinGroupResponse, messages::SyncGroupResponse, messages::HeartbeatResponse,
                  messages::LeaveGroupResponse, messages::ConsumerGroupHeartbeatResponse, messages::OffsetCommitResponse,
-                 messages::OffsetDeleteResponse, messages::DeleteGroupsResponse, messages::TxnOffsetCommitResponse>;
+                 messages::OffsetDeleteResponse, messages::DeleteGroupsResponse, messages::TxnOffsetCommitResponse,
+                 messages::ShareGroupHeartbeatResponse, messages::AlterShareGroupOffsetsResponse,
+                 messages::DeleteShareGroupOffsetsResponse, StreamsHeartbeatAnswer>;
 
 struct Answered {
   RequestId request = 0;

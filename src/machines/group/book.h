@@ -1,6 +1,6 @@
 // What the parts of one group machine share: its groups, settings, timers, and what the present step has written and
-// answered. The parts are ClassicGroups, ConsumerGroups and Offsets; GroupMachine owns the book and the parts, and
-// passes each request to the part that it concerns.
+// answered. The parts are ClassicGroups, ConsumerGroups, ShareGroups, StreamsGroups and Offsets; GroupMachine owns the
+// book and the parts, and passes each request to the part that it concerns.
 #pragma once
 
 #include <functional>
@@ -37,6 +37,16 @@ class Book {
     return found == groups.end() ? nullptr : found->second.get();
   }
 
+  void remove(std::string_view id) {
+    timers.cancel_all(id);
+    groups.erase(groups.find(id));
+  }
+  // Writes the group's tombstones and removes it.
+  void end(const Group& group) {
+    group.add_tombstones(records);
+    remove(group.id());
+  }
+
   // The host appends all records of a step together. The caller of write() also changes the state to what the record
   // says, by the function that replays such a record wherever there is one.
   void write(StateRecord record) { records.push_back(std::move(record)); }
@@ -46,6 +56,7 @@ class Book {
 
   std::vector<StateRecord> records;
   std::vector<Answered> answers;
+  Rebalances rebalances;
 };
 
 }  // namespace highwater::group

@@ -83,7 +83,7 @@ class Coordinator {
   template <class Message>
   static std::string encoded(const Message& message, std::int16_t version) {
     wire::Writer writer;
-    encode(writer, message, version);
+    if constexpr (requires { Message::message_key; }) encode(writer, message, version);
     return hex(writer.flatten());
   }
 

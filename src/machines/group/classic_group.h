@@ -77,6 +77,7 @@ class ClassicGroup final : public Group {
   std::string_view protocol_type() const override;
   bool is_empty() const override { return now_.state == State::empty; }
   bool has_pending_members() const override { return !pending_.empty(); }
+  std::size_t member_count() const override { return members_.size(); }
   ErrorCode check_commit(const Committer& who) const override;
   ErrorCode check_fetch(std::string_view member_id, std::int32_t member_epoch) const override;
   ErrorCode check_offset_delete() const override;

@@ -187,7 +187,11 @@ class History {
   }
   std::string encoded(const Answer& answer) const {
     wire::Writer writer;
-    std::visit([&](const auto& message) { encode(writer, message, version_); }, answer);
+    std::visit(
+        [&]<class Message>(const Message& message) {
+          if constexpr (requires { Message::message_key; }) encode(writer, message, version_);
+        },
+        answer);
     return hex_of(writer.flatten());
   }
 

@@ -39,11 +39,6 @@ ErrorCode wrong_epoch(const ConsumerMember& member) {
   return member.is_classic() ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
-// A transaction names no member where the producer does not send the consumer's group metadata.
-bool names_nobody(const Committer& who) {
-  return who.is_transactional && who.generation_or_epoch == -1 && who.member_id.empty() && !who.instance_id;
-}
-
 }  // namespace
 
 MemberDetails::MemberDetails() : topics(std::make_shared<const TopicNames>()) {}
@@ -67,7 +62,7 @@ std::string_view ConsumerGroup::state_name() const {
 ErrorCode ConsumerGroup::check_commit(const Committer& who) const {
   // An admin client, or a consumer that manages its partitions itself.
   if (who.generation_or_epoch < 0 && members_.empty()) return ErrorCode::none;
-  if (names_nobody(who)) return ErrorCode::none;
+  if (who.names_nobody()) return ErrorCode::none;
   const ConsumerMember* member = find(who.member_id);
   if (member == nullptr) return ErrorCode::unknown_member_id;
   if (!who.is_transactional && !member->is_classic() && !api::offset_commit_knows_member_epochs(who.version))
@@ -75,11 +70,11 @@ ErrorCode ConsumerGroup::check_commit(const Committer& who) const {
   return who.generation_or_epoch > member->current.epoch ? wrong_epoch(*member) : ErrorCode::none;
 }
 
-ErrorCode ConsumerGroup::check_partition_commit(const Committer& who, const Uuid& topic_id,
+ErrorCode ConsumerGroup::check_partition_commit(const Committer& who, const CommitTopic& topic,
                                                 std::int32_t partition) const {
-  const ConsumerMember* member = names_nobody(who) ? nullptr : find(who.member_id);
+  const ConsumerMember* member = who.names_nobody() ? nullptr : find(who.member_id);
   if (member == nullptr || who.generation_or_epoch == member->current.epoch) return ErrorCode::none;
-  const auto since = first_epoch(member->current, topic_id, partition);
+  const auto since = first_epoch(member->current, topic.id, partition);
   return since && who.generation_or_epoch >= *since ? ErrorCode::none : wrong_epoch(*member);
 }
 

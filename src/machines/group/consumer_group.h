@@ -106,8 +106,10 @@ class ConsumerGroup final : public Group {
   std::string_view state_name() const override;
   std::string_view protocol_type() const override { return consumer_protocol_type; }
   bool is_empty() const override { return members_.empty(); }
+  std::size_t member_count() const override { return members_.size(); }
   ErrorCode check_commit(const Committer& who) const override;
-  ErrorCode check_partition_commit(const Committer& who, const Uuid& topic_id, std::int32_t partition) const override;
+  ErrorCode check_partition_commit(const Committer& who, const CommitTopic& topic,
+                                   std::int32_t partition) const override;
   ErrorCode check_fetch(std::string_view member_id, std::int32_t member_epoch) const override;
   ErrorCode check_offset_delete() const override { return ErrorCode::none; }
   ErrorCode check_delete() const override;

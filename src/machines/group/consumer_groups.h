@@ -20,6 +20,7 @@
 #include "machines/group/classic_groups.h"
 #include "machines/group/consumer_group.h"
 #include "machines/group/reconcile.h"
+#include "machines/group/refusal.h"
 #include "machines/group/topic_hashes.h"
 #include "machines/group/topic_patterns.h"
 #include "protocol/messages/consumer_group_describe_response.h"
@@ -27,12 +28,6 @@
 #include "protocol/messages/leave_group_request.h"
 
 namespace highwater::group {
-
-// Why a request is refused; the message is Kafka's, because clients show it.
-struct Refusal {
-  ErrorCode error = ErrorCode::none;
-  std::string message;
-};
 
 class ConsumerGroups {
  public:

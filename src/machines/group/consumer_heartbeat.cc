@@ -16,15 +16,6 @@ namespace {
 using messages::ConsumerGroupHeartbeatRequest;
 using messages::ConsumerGroupHeartbeatResponse;
 
-std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {
-  return std::unexpected(Refusal{error, std::move(message)});
-}
-
-// Kafka trims what it asks for: a name of blanks is no name.
-bool is_blank(const std::optional<wire::Text>& text) {
-  return text && std::ranges::all_of(text->view(), [](char c) { return static_cast<unsigned char>(c) <= ' '; });
-}
-
 std::optional<Partitions> owned_of(const ConsumerGroupHeartbeatRequest& what) {
   if (!what.topic_partitions) return {};
   Partitions owned;
@@ -101,12 +92,7 @@ void ConsumerGroups::on_heartbeat(RequestId request, const Caller& caller, const
   } else {
     answer = what.member_epoch < joining_epoch ? leave(what, now) : heartbeat(caller, what, now);
   }
-  if (!answer) {
-    ConsumerGroupHeartbeatResponse refused;
-    refused.error_code = api::wire_code(answer.error().error);
-    refused.error_message = answer.error().message;
-    answer = std::move(refused);
-  }
+  if (!answer) answer = response_to<ConsumerGroupHeartbeatResponse>(answer.error());
   book_.answer(request, std::move(*answer));
 }
 
@@ -148,7 +134,7 @@ std::expected<ConsumerGroups::Found, Refusal> ConsumerGroups::find_or_draft(cons
   if (group == nullptr && !is_joining) {
     return refuse(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
   }
-  if (!is_joining || (group != nullptr && group->is_reserved())) {
+  if (!is_joining || (group != nullptr && group->type() != Group::Type::classic)) {
     return refuse(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", id));
   }
   std::unique_ptr<ConsumerGroup> draft;
@@ -251,7 +237,7 @@ ConsumerGroups::HeartbeatAnswer ConsumerGroups::heartbeat(const Caller& caller, 
   heard.subscription_changed = change.subscription;
   const bool has_changed = reconcile(group, id, heard, now);
 
-  const ConsumerGroupTimes times = consumer_group_times(book_.settings, *book_.image, group.id());
+  const GroupTimes times = consumer_group_times(book_.settings, *book_.image, group.id());
   set_timer(TimerKey::Kind::consumer_session, group, id, times.session_timeout, now);
   const CurrentAssignment& current = group.find(id)->current;
   ConsumerGroupHeartbeatResponse answer;

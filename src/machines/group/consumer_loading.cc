@@ -144,7 +144,7 @@ void ConsumerGroups::on_loaded(Now now) {
   for (const auto& [id, group] : book_.groups) {
     if (group->type() != Group::Type::consumer) continue;
     const auto& loaded = static_cast<const ConsumerGroup&>(*group);
-    const ConsumerGroupTimes times = consumer_group_times(book_.settings, *book_.image, id);
+    const GroupTimes times = consumer_group_times(book_.settings, *book_.image, id);
     book_.log.info("Loaded consumer group {} with {} members.", id, loaded.members().size());
     for (const auto& [member, state] : loaded.members()) {
       set_timer(TimerKey::Kind::consumer_session, loaded, member, times.session_timeout, now);

@@ -1,6 +1,6 @@
-// What every kind of group is to offsets, lists and deletion. Two kinds are served: ClassicGroup (members assign
-// partitions among themselves) and ConsumerGroup (the coordinator does, KIP-848). Kafka:
-// org.apache.kafka.coordinator.group.Group.
+// What every kind of group is to offsets, lists and deletion. The kinds are ClassicGroup (members assign partitions
+// among themselves), ConsumerGroup (the coordinator does, KIP-848), ShareGroup and StreamsGroup.
+// Kafka: org.apache.kafka.coordinator.group.Group.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +32,16 @@ struct Committer {
   std::int32_t generation_or_epoch = -1;
   bool is_transactional = false;
   std::int16_t version = 0;
+
+  // A transactional producer that does not say which member it works for.
+  bool names_nobody() const {
+    return is_transactional && generation_or_epoch == -1 && member_id.empty() && !instance_id;
+  }
+};
+
+struct CommitTopic {
+  std::string_view name;
+  Uuid id;
 };
 
 class Group {
@@ -45,13 +55,13 @@ class Group {
 
   const std::string& id() const { return id_; }
   virtual Type type() const = 0;
-  // See ReservedGroup.
-  bool is_reserved() const { return type() == Type::share || type() == Type::streams; }
+  std::string_view type_name() const { return type() == Type::classic ? "classic" : protocol_type(); }
   // "Stable", "Empty", "PreparingRebalance", "Assigning", ...
   virtual std::string_view state_name() const = 0;
   // "consumer" for groups of consumers; empty for a classic group that only keeps offsets.
   virtual std::string_view protocol_type() const = 0;
   virtual bool is_empty() const = 0;
+  virtual std::size_t member_count() const = 0;
   // Somebody was given a member id to join with, and has not come yet.
   virtual bool has_pending_members() const { return false; }
 
@@ -59,9 +69,10 @@ class Group {
   virtual ErrorCode check_commit(const Committer& who) const = 0;
   // The same for one partition of the request. A member whose epoch is older than the group's may still commit what it
   // had by then (KIP-1251); one partition that it may not refuses the whole request.
-  virtual ErrorCode check_partition_commit(const Committer& who, const Uuid& topic_id, std::int32_t partition) const {
+  virtual ErrorCode check_partition_commit(const Committer& who, const CommitTopic& topic,
+                                           std::int32_t partition) const {
     static_cast<void>(who);
-    static_cast<void>(topic_id);
+    static_cast<void>(topic);
     static_cast<void>(partition);
     return ErrorCode::none;
   }

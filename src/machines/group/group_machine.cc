@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "foundation/base/check.h"
 #include "machines/coordination/state_records.h"
 #include "machines/group/classic_group.h"
 #include "machines/group/consumer_group.h"
 #include "machines/group/limits.h"
-#include "machines/group/reserved_group.h"
+#include "machines/group/share_groups.h"
+#include "machines/group/streams_groups.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/consumer_group_current_member_assignment_key.h"
 #include "protocol/messages/consumer_group_metadata_key.h"
@@ -42,35 +44,19 @@ std::string_view trimmed(std::string_view text) {
   return text;
 }
 
-std::string_view type_name(const Group& group) {
-  if (group.is_reserved()) return group.protocol_type();
-  return group.type() == Group::Type::classic ? "classic" : "consumer";
-}
-
 bool passes(std::string_view value, std::span<const std::string> filter) {
   if (filter.empty()) return true;
   return std::ranges::find(filter, lower_case(value)) != filter.end();
 }
 
-bool is_consumer_timer(TimerKey::Kind kind) {
-  switch (kind) {
-    case TimerKey::Kind::classic_heartbeat:
-    case TimerKey::Kind::classic_join:
-    case TimerKey::Kind::classic_sync:
-      return false;
-    case TimerKey::Kind::consumer_session:
-    case TimerKey::Kind::consumer_rebalance:
-    case TimerKey::Kind::consumer_join:
-    case TimerKey::Kind::consumer_sync:
-      return true;
-  }
-  return true;
-}
-
 }  // namespace
 
 GroupMachine::GroupMachine(GroupSettings settings, Random random, Logger log)
-    : book_(std::move(settings), random, std::move(log)) {}
+    : book_(std::move(settings), random, std::move(log)),
+      share_(std::make_unique<ShareGroups>(book_)),
+      streams_(std::make_unique<StreamsGroups>(book_, classic_)) {}
+
+GroupMachine::~GroupMachine() = default;
 
 // --- Requests -------------------------------------------------------------------------------------------------------
 
@@ -87,9 +73,9 @@ void GroupMachine::on_join(RequestId request, const Caller& caller, const messag
   }
   // As in Kafka, an empty streams group gives way to a classic one, which inherits its offsets.
   const Group* group = book_.find(what.group_id.view());
-  if (group != nullptr && group->type() == Group::Type::streams && what.member_id.empty()) {
+  if (group != nullptr && group->type() == Group::Type::streams && group->is_empty() && what.member_id.empty()) {
     if (classic_.refuse_join(request, what)) return;
-    end(*group);
+    book_.end(*group);
   }
   classic_.on_join(request, caller, what, now);
 }
@@ -131,11 +117,34 @@ void GroupMachine::on_offset_delete(RequestId request, const Caller& /*caller*/,
   offsets_.on_delete(request, what);
 }
 
+void GroupMachine::on_share_heartbeat(RequestId request, const Caller& caller,
+                                      const messages::ShareGroupHeartbeatRequest& what, Now now) {
+  share_->on_heartbeat(request, caller, what, now);
+}
+
+void GroupMachine::on_streams_heartbeat(RequestId request, const Caller& caller,
+                                        const messages::StreamsGroupHeartbeatRequest& what, Now now) {
+  streams_->on_heartbeat(request, caller, what, now);
+}
+
+void GroupMachine::on_alter_share_offsets(RequestId request, const messages::AlterShareGroupOffsetsRequest& what) {
+  share_->on_alter_offsets(request, what);
+}
+
+void GroupMachine::on_delete_share_offsets(RequestId request, const messages::DeleteShareGroupOffsetsRequest& what) {
+  share_->on_delete_offsets(request, what);
+}
+
+std::optional<ShareStateJob> GroupMachine::take_share_state_job() { return share_->take_job(); }
+void GroupMachine::on_share_state_job_done(const ShareStateJob& job, Now now) { share_->on_job_done(job, now); }
+
 void GroupMachine::on_delete_groups(RequestId request, const Caller& /*caller*/,
                                     const messages::DeleteGroupsRequest& what, Now /*now*/) {
+  HW_CHECK(what.groups_names.size() == 1);
+  const std::string id = what.groups_names[0].str();
+  if (find_group<ShareGroup>(book_, id) != nullptr) return share_->on_delete_group(request, id);
   messages::DeleteGroupsResponse response;
-  for (const wire::Text& id : what.groups_names)
-    response.results.push_back({id.owned(), api::wire_code(delete_group(id.view()))});
+  response.results.push_back({id, api::wire_code(delete_group(id))});
   book_.answer(request, std::move(response));
 }
 
@@ -145,16 +154,8 @@ ErrorCode GroupMachine::delete_group(std::string_view id) {
   if (const ErrorCode error = group->check_delete(); error != ErrorCode::none) return error;
   const std::size_t offsets = offsets_.delete_all(id);
   book_.log.info("The group {} was deleted. A total of {} offsets were removed.", id, offsets);
-  end(*group);
+  book_.end(*group);
   return ErrorCode::none;
-}
-
-void GroupMachine::end(const Group& group) {
-  std::vector<StateRecord> tombstones;
-  group.add_tombstones(tombstones);
-  for (StateRecord& record : tombstones) book_.write(std::move(record));
-  book_.timers.cancel_all(group.id());
-  book_.groups.erase(group.id());
 }
 
 // --- Questions ------------------------------------------------------------------------------------------------------
@@ -183,15 +184,29 @@ ConsumerGroupDescribeResponse::DescribedGroup GroupMachine::describe_consumer_gr
   return missing;
 }
 
+messages::ShareGroupDescribeResponse::DescribedGroup GroupMachine::describe_share_group(std::string_view id) const {
+  return share_->describe(id);
+}
+
+messages::StreamsGroupDescribeResponse::DescribedGroup GroupMachine::describe_streams_group(std::string_view id) const {
+  return streams_->describe(id);
+}
+
+Partitions GroupMachine::share_partitions(std::string_view id) const {
+  const ShareGroup* group = find_group<ShareGroup>(book_, id);
+  return group != nullptr ? group->state().initialized : Partitions();
+}
+
 std::vector<ListGroupsResponse::ListedGroup> GroupMachine::list(std::span<const std::string> states,
                                                                 std::span<const std::string> types) const {
   std::vector<std::string> wanted_states, wanted_types;
   for (const std::string& state : states) wanted_states.push_back(lower_case(trimmed(state)));
+  std::ranges::replace(wanted_states, "not_ready", "notready");  // Kafka's spelling in filters
   for (const std::string& type : types) wanted_types.push_back(lower_case(type));
   std::vector<ListGroupsResponse::ListedGroup> listed;
   for (const auto& [id, group] : book_.groups) {
-    if (!passes(type_name(*group), wanted_types) || !passes(group->state_name(), wanted_states)) continue;
-    listed.push_back({id, group->protocol_type(), group->state_name(), type_name(*group)});
+    if (!passes(group->type_name(), wanted_types) || !passes(group->state_name(), wanted_states)) continue;
+    listed.push_back({id, group->protocol_type(), group->state_name(), group->type_name()});
   }
   return listed;
 }
@@ -217,22 +232,9 @@ void GroupMachine::replay(const coordination::StoredRecord& record) {
            type <= messages::ConsumerGroupCurrentMemberAssignmentKey::message_key) ||
           type == messages::ConsumerGroupRegularExpressionKey::message_key)
         return consumer_.replay(type, record.key, record.value);
-      replay_reserved(record);
+      if (ShareGroup::is_record(type)) return replay_group_record<ShareGroup>(book_, record.key, record.value);
+      if (StreamsGroup::is_record(type)) replay_group_record<StreamsGroup>(book_, record.key, record.value);
   }
-}
-
-void GroupMachine::replay_reserved(const coordination::StoredRecord& record) {
-  const std::optional<ReservedKey> key = parse_reserved_key(record.key);
-  if (!key) return;
-  const std::string id(key->group);
-  if (const Group* known = book_.find(id); known == nullptr || known->type() != key->type) {
-    if (!record.value) return;
-    book_.groups[id] = std::make_unique<ReservedGroup>(id, key->type);
-  }
-  auto& group = static_cast<ReservedGroup&>(*book_.find(id));
-  if (record.value) return group.add_key(record.key);
-  group.remove_key(record.key);
-  if (!group.has_keys()) book_.groups.erase(id);
 }
 
 void GroupMachine::replay_marker(ProducerId producer, coordination::TransactionEnd end) {
@@ -243,8 +245,8 @@ void GroupMachine::on_loaded(const metadata::ImageHandle& image, Now now) {
   book_.image = image;
   classic_.on_loaded(now);
   consumer_.on_loaded(now);
-  for (const auto& [id, group] : book_.groups)
-    if (group->is_reserved()) book_.log.warn("{}", unserved_group_warning(group->type(), id));
+  share_->on_loaded(now);
+  streams_->on_loaded(now);
   next_expiry_ = now.instant + book_.settings.offsets_retention_check_interval;
 }
 
@@ -252,15 +254,36 @@ void GroupMachine::on_image(const metadata::ImageHandle& image, Now now) {
   const metadata::ImageHandle before = std::exchange(book_.image, image);
   offsets_.on_image(before);
   consumer_.on_image(before, now);
+  share_->on_image(before);
 }
 
 // --- Time -----------------------------------------------------------------------------------------------------------
+
+void GroupMachine::on_timer(const TimerKey& key, Now now) {
+  switch (key.kind) {
+    case TimerKey::Kind::classic_heartbeat:
+    case TimerKey::Kind::classic_join:
+    case TimerKey::Kind::classic_sync:
+      return classic_.on_timer(key, now);
+    case TimerKey::Kind::consumer_session:
+    case TimerKey::Kind::consumer_rebalance:
+    case TimerKey::Kind::consumer_join:
+    case TimerKey::Kind::consumer_sync:
+      return consumer_.on_timer(key, now);
+    case TimerKey::Kind::share_session:
+      return share_->on_session_timeout(key);
+    case TimerKey::Kind::streams_session:
+    case TimerKey::Kind::streams_rebalance:
+    case TimerKey::Kind::streams_initial_delay:
+      return streams_->on_timer(key, now);
+  }
+}
 
 void GroupMachine::tick(Now now) {
   for (std::size_t fired = 0; fired < timers_per_slice; ++fired) {
     const auto key = book_.timers.take_due(now.instant);
     if (!key) break;
-    is_consumer_timer(key->kind) ? consumer_.on_timer(*key, now) : classic_.on_timer(*key, now);
+    on_timer(*key, now);
   }
   if (offsets_.has_to_clean()) offsets_.clean_some();
   if (next_expiry_ <= now.instant) expire_some(now);
@@ -280,10 +303,10 @@ void GroupMachine::expire_some(Now now) {
     ++at;
     expired_up_to_ = group.id();
     seen += 1 + offsets_.count(group.id());
-    if (group.is_reserved()) continue;
+    if (group.type() == Group::Type::share) continue;  // its state is in the share coordinator
     // Unlike Apache Kafka, we keep an empty group while a new member still has to come back with the id it was given.
     // With a short check interval, that member might otherwise never get in.
-    if (offsets_.expire(group, now) && group.is_empty() && !group.has_pending_members()) end(group);
+    if (offsets_.expire(group, now) && group.is_empty() && !group.has_pending_members()) book_.end(group);
   }
   if (at != book_.groups.end()) return;
   expired_up_to_.clear();

@@ -1,9 +1,10 @@
 // All groups of one partition of `__consumer_offsets`: the machine that engine/coordination hosts. Passes each request
-// to the part that knows it (classic_groups.h, consumer_groups.h, offsets.h) and answers what concerns groups of any
-// kind. Kafka: GroupCoordinatorShard.
+// to the part that knows it (classic_groups.h, consumer_groups.h, share_groups.h, streams_groups.h, offsets.h) and
+// answers what concerns groups of any kind. Kafka: GroupCoordinatorShard.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,15 +16,22 @@
 #include "machines/group/classic_groups.h"
 #include "machines/group/consumer_groups.h"
 #include "machines/group/offsets.h"
+#include "machines/group/share_state_job.h"
 #include "protocol/messages/describe_groups_response.h"
 #include "protocol/messages/fwd.h"
 #include "protocol/messages/list_groups_response.h"
+#include "protocol/messages/share_group_describe_response.h"
+#include "protocol/messages/streams_group_describe_response.h"
 
 namespace highwater::group {
+
+class ShareGroups;
+class StreamsGroups;
 
 class GroupMachine final : public coordination::Machine {
  public:
   GroupMachine(GroupSettings settings, Random random, Logger log);
+  ~GroupMachine() override;
 
   // Each request gets one answer from take_answers(), at once or in a later step.
   void on_join(RequestId request, const Caller& caller, const messages::JoinGroupRequest& what, Now now);
@@ -36,7 +44,14 @@ class GroupMachine final : public coordination::Machine {
   void on_transactional_commit(RequestId request, const Caller& caller, const messages::TxnOffsetCommitRequest& what,
                                Now now);
   void on_offset_delete(RequestId request, const Caller& caller, const messages::OffsetDeleteRequest& what, Now now);
-  // All groups of the request, which the host has cut to those of this machine.
+  void on_share_heartbeat(RequestId request, const Caller& caller, const messages::ShareGroupHeartbeatRequest& what,
+                          Now now);
+  void on_streams_heartbeat(RequestId request, const Caller& caller, const messages::StreamsGroupHeartbeatRequest& what,
+                            Now now);
+  // These two requests must own their bytes: they may be kept until the group's ShareStateJob is done.
+  void on_alter_share_offsets(RequestId request, const messages::AlterShareGroupOffsetsRequest& what);
+  void on_delete_share_offsets(RequestId request, const messages::DeleteShareGroupOffsetsRequest& what);
+  // The request names exactly one group.
   void on_delete_groups(RequestId request, const Caller& caller, const messages::DeleteGroupsRequest& what, Now now);
 
   // Questions. Their answers wait, like all others, until what was written before is below the watermark.
@@ -46,6 +61,10 @@ class GroupMachine final : public coordination::Machine {
   }
   messages::DescribeGroupsResponse::DescribedGroup describe(std::string_view group, std::int16_t version) const;
   messages::ConsumerGroupDescribeResponse::DescribedGroup describe_consumer_group(std::string_view group) const;
+  messages::ShareGroupDescribeResponse::DescribedGroup describe_share_group(std::string_view group) const;
+  messages::StreamsGroupDescribeResponse::DescribedGroup describe_streams_group(std::string_view group) const;
+  // The partitions for which a share group has state in the share coordinator.
+  Partitions share_partitions(std::string_view group) const;
   // Filters in any letter case; empty ones let everything pass.
   std::vector<messages::ListGroupsResponse::ListedGroup> list(std::span<const std::string> states,
                                                               std::span<const std::string> types) const;
@@ -65,6 +84,9 @@ class GroupMachine final : public coordination::Machine {
   std::vector<Answered> take_answers();
   std::optional<PatternJob> take_pattern_job() { return consumer_.take_pattern_job(); }
   void on_patterns_resolved(PatternResult result, Now now) { consumer_.on_patterns_resolved(std::move(result), now); }
+  std::optional<ShareStateJob> take_share_state_job();
+  void on_share_state_job_done(const ShareStateJob& job, Now now);
+  Rebalances take_rebalances() { return std::exchange(book_.rebalances, {}); }
 
   // A record that the log would refuse costs the whole machine its state. With this the machine refuses the one request
   // or group that would need it.
@@ -77,10 +99,11 @@ class GroupMachine final : public coordination::Machine {
   Book book_;
   ClassicGroups classic_{book_};
   ConsumerGroups consumer_{book_, classic_};
+  std::unique_ptr<ShareGroups> share_;
+  std::unique_ptr<StreamsGroups> streams_;
   const ConsumerGroup* consumer_group(std::string_view id) const;
   ErrorCode delete_group(std::string_view id);
-  void end(const Group& group);
-  void replay_reserved(const coordination::StoredRecord& record);
+  void on_timer(const TimerKey& key, Now now);
   void expire_some(Now now);
 
   Offsets offsets_{book_, classic_};

@@ -19,6 +19,11 @@ inline constexpr std::size_t given_ids_max = 1000;
 // How many offsets or groups one tick() looks at before it lets others have their turn (rule L1).
 inline constexpr std::size_t looked_at_per_slice = 1000;
 
+// Of a streams group's topology.
+inline constexpr std::size_t subtopologies_max = 10'000;
+inline constexpr std::size_t subtopology_id_bytes_max = 255;
+inline constexpr std::size_t streams_tasks_max = 100'000;
+
 // How many timers one tick() lets go off.
 inline constexpr std::size_t timers_per_slice = 100;
 

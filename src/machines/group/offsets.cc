@@ -197,7 +197,8 @@ ErrorCode Offsets::check_commit(const Caller& caller, const OffsetCommitRequest&
   for (const auto& topic : what.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.committed_metadata && !metadata_fits(partition.committed_metadata->view())) continue;
-      const ErrorCode error = group->check_partition_commit(who, topic.topic_id, partition.partition_index);
+      const ErrorCode error =
+          group->check_partition_commit(who, {topic.name.view(), topic.topic_id}, partition.partition_index);
       if (error != ErrorCode::none) return error;
     }
   }
@@ -257,7 +258,8 @@ ErrorCode Offsets::check_transactional_commit(const Caller& caller, const TxnOff
     for (const auto& partition : topic.partitions) {
       if (error != ErrorCode::none) break;
       if (partition.committed_metadata && !metadata_fits(partition.committed_metadata->view())) continue;
-      error = group->check_partition_commit(who, id == nullptr ? Uuid() : *id, partition.partition_index);
+      error = group->check_partition_commit(who, {topic.name.view(), id == nullptr ? Uuid() : *id},
+                                            partition.partition_index);
     }
   }
   return error == ErrorCode::stale_member_epoch ? ErrorCode::illegal_generation : error;

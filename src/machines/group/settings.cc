@@ -30,16 +30,16 @@ std::string assignor_of(const std::string& text) {
   return text;
 }
 
+GroupTimeSettings time_settings(const ConfigReader& config, const std::string& prefix) {
+  const auto times = [&](const std::string& start) {
+    return GroupTimes{ms_of(config, start + "session.timeout.ms"), ms_of(config, start + "heartbeat.interval.ms"),
+                      ms_of(config, start + "assignment.interval.ms")};
+  };
+  return {times(prefix), times(prefix + "min."), times(prefix + "max.")};
+}
+
 void fill_consumer(GroupSettings& settings, const ConfigReader& config) {
-  settings.consumer = {ms_of(config, "group.consumer.session.timeout.ms"),
-                       ms_of(config, "group.consumer.heartbeat.interval.ms"),
-                       ms_of(config, "group.consumer.assignment.interval.ms")};
-  settings.consumer_session_timeout_min = ms_of(config, "group.consumer.min.session.timeout.ms");
-  settings.consumer_session_timeout_max = ms_of(config, "group.consumer.max.session.timeout.ms");
-  settings.consumer_heartbeat_interval_min = ms_of(config, "group.consumer.min.heartbeat.interval.ms");
-  settings.consumer_heartbeat_interval_max = ms_of(config, "group.consumer.max.heartbeat.interval.ms");
-  settings.assignment_interval_min = ms_of(config, "group.consumer.min.assignment.interval.ms");
-  settings.assignment_interval_max = ms_of(config, "group.consumer.max.assignment.interval.ms");
+  settings.consumer = time_settings(config, "group.consumer.");
   settings.consumer_size_max = config.int32("group.consumer.max.size");
   settings.assignors.clear();
   for (const std::string& name : config.list("group.consumer.assignors"))
@@ -66,24 +66,44 @@ GroupSettings group_settings(const configs::ConfigMap& broker) {
   settings.initial_rebalance_delay = ms_of(config, "group.initial.rebalance.delay.ms");
   settings.classic_size_max = config.int32("group.max.size");
   fill_consumer(settings, config);
+  settings.share = {time_settings(config, "group.share."), config.int32("group.share.max.size"),
+                    ms_of(config, "group.share.initialize.retry.interval.ms")};
+  settings.streams = {time_settings(config, "group.streams."), config.int32("group.streams.max.size"),
+                      config.int32("group.streams.num.standby.replicas"),
+                      config.int32("group.streams.max.standby.replicas"),
+                      ms_of(config, "group.streams.initial.rebalance.delay.ms")};
   settings.offset_metadata_bytes_max = config.int32("offset.metadata.max.bytes");
   settings.offsets_retention = from_ms(config.integer("offsets.retention.minutes") * 60'000);
   settings.offsets_retention_check_interval = ms_of(config, "offsets.retention.check.interval.ms");
   return settings;
 }
 
-ConsumerGroupTimes consumer_group_times(const GroupSettings& settings, const metadata::MetadataImage& image,
-                                        std::string_view group) {
-  ConsumerGroupTimes times = settings.consumer;
+GroupTimes group_times(const GroupTimeSettings& settings, std::string_view kind, const metadata::MetadataImage& image,
+                       std::string_view group) {
+  GroupTimes times = settings.defaults;
   const metadata::ConfigValues& set = image.configs(metadata::ResourceType::group, group);
   if (set.empty()) return times;
-  override_with(set, "consumer.session.timeout.ms", settings.consumer_session_timeout_min,
-                settings.consumer_session_timeout_max, times.session_timeout);
-  override_with(set, "consumer.heartbeat.interval.ms", settings.consumer_heartbeat_interval_min,
-                settings.consumer_heartbeat_interval_max, times.heartbeat_interval);
-  override_with(set, "consumer.assignment.interval.ms", settings.assignment_interval_min,
-                settings.assignment_interval_max, times.assignment_interval);
+  const auto apply = [&](const char* key, Duration GroupTimes::* field) {
+    override_with(set, std::string(kind) + key, settings.min.*field, settings.max.*field, times.*field);
+  };
+  apply(".session.timeout.ms", &GroupTimes::session_timeout);
+  apply(".heartbeat.interval.ms", &GroupTimes::heartbeat_interval);
+  apply(".assignment.interval.ms", &GroupTimes::assignment_interval);
   return times;
+}
+
+StreamsGroupSettings streams_group_settings(const GroupSettings& settings, const metadata::MetadataImage& image,
+                                            std::string_view group) {
+  const GroupSettings::Streams& broker = settings.streams;
+  StreamsGroupSettings result{group_times(broker.times, "streams", image, group), broker.standby_replicas,
+                              broker.initial_delay};
+  const metadata::ConfigValues& set = image.configs(metadata::ResourceType::group, group);
+  override_with(set, "streams.initial.rebalance.delay.ms", {}, Duration::from_ms(INT32_MAX), result.initial_delay);
+  if (const auto found = set.find("streams.num.standby.replicas"); found != set.end())
+    if (const auto count = configs::parse_integer(found->second))
+      result.standby_replicas =
+          static_cast<std::int32_t>(std::clamp<std::int64_t>(*count, 0, broker.standby_replicas_max));
+  return result;
 }
 
 }  // namespace highwater::group

@@ -15,11 +15,18 @@ namespace highwater::group {
 
 enum class MigrationPolicy : std::uint8_t { disabled, upgrade, downgrade, bidirectional };
 
-// Of a single consumer group, after its overrides.
-struct ConsumerGroupTimes {
+// Of a single group, after its overrides. Share and streams groups have the same keys under their own prefix.
+struct GroupTimes {
   Duration session_timeout = Duration::from_ms(45'000);     // group.consumer.session.timeout.ms
   Duration heartbeat_interval = Duration::from_ms(5'000);   // group.consumer.heartbeat.interval.ms
   Duration assignment_interval = Duration::from_ms(1'000);  // group.consumer.assignment.interval.ms (KIP-1263)
+};
+
+// The broker's values, and the bounds for a group's own.
+struct GroupTimeSettings {
+  GroupTimes defaults;
+  GroupTimes min = {.assignment_interval = {}};
+  GroupTimes max = {Duration::from_ms(60'000), Duration::from_ms(15'000), Duration::from_ms(15'000)};
 };
 
 struct GroupSettings {
@@ -34,18 +41,26 @@ struct GroupSettings {
   std::int32_t generation_block = 100;
 
   // Consumer groups (KIP-848).
-  ConsumerGroupTimes consumer;
-  Duration consumer_session_timeout_min = Duration::from_ms(45'000);
-  Duration consumer_session_timeout_max = Duration::from_ms(60'000);
-  Duration consumer_heartbeat_interval_min = Duration::from_ms(5'000);
-  Duration consumer_heartbeat_interval_max = Duration::from_ms(15'000);
+  GroupTimeSettings consumer;
   std::int32_t consumer_size_max = INT32_MAX;                    // group.consumer.max.size
   std::vector<std::string> assignors = {"uniform", "range"};     // group.consumer.assignors; the first is the default
   MigrationPolicy migration = MigrationPolicy::bidirectional;    // group.consumer.migration.policy
   Duration regex_refresh_interval = Duration::from_ms(600'000);  // group.consumer.regex.refresh.interval.ms
   Duration regex_refresh_interval_min = Duration::from_ms(10'000);  // between two looks for new topics
-  Duration assignment_interval_min = {};
-  Duration assignment_interval_max = Duration::from_ms(15'000);
+
+  struct Share {
+    GroupTimeSettings times;
+    std::int32_t size_max = 200;                                     // group.share.max.size
+    Duration initialize_retry_interval = Duration::from_ms(30'000);  // group.share.initialize.retry.interval.ms
+  } share;
+
+  struct Streams {
+    GroupTimeSettings times;
+    std::int32_t size_max = INT32_MAX;                  // group.streams.max.size
+    std::int32_t standby_replicas = 0;                  // group.streams.num.standby.replicas
+    std::int32_t standby_replicas_max = 2;              // group.streams.max.standby.replicas
+    Duration initial_delay = Duration::from_ms(3'000);  // group.streams.initial.rebalance.delay.ms
+  } streams;
 
   // Offsets.
   std::int32_t offset_metadata_bytes_max = 4096;                           // offset.metadata.max.bytes
@@ -57,7 +72,20 @@ struct GroupSettings {
 GroupSettings group_settings(const configs::ConfigMap& broker);
 
 // With what was set for this group alone, kept within the broker's bounds (GroupConfig.evaluate).
-ConsumerGroupTimes consumer_group_times(const GroupSettings& settings, const metadata::MetadataImage& image,
-                                        std::string_view group);
+// `kind` is the prefix of the group's keys: "consumer", "share" or "streams".
+GroupTimes group_times(const GroupTimeSettings& settings, std::string_view kind, const metadata::MetadataImage& image,
+                       std::string_view group);
+inline GroupTimes consumer_group_times(const GroupSettings& settings, const metadata::MetadataImage& image,
+                                       std::string_view group) {
+  return group_times(settings.consumer, "consumer", image, group);
+}
+
+struct StreamsGroupSettings {
+  GroupTimes times;
+  std::int32_t standby_replicas = 0;
+  Duration initial_delay;
+};
+StreamsGroupSettings streams_group_settings(const GroupSettings& settings, const metadata::MetadataImage& image,
+                                            std::string_view group);
 
 }  // namespace highwater::group

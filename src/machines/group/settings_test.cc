@@ -29,10 +29,10 @@ TEST_CASE("without configuration the settings are Kafka's defaults") {
   CHECK(settings.session_timeout_min == defaults.session_timeout_min);
   CHECK(settings.session_timeout_max == defaults.session_timeout_max);
   CHECK(settings.initial_rebalance_delay == defaults.initial_rebalance_delay);
-  CHECK(settings.consumer.session_timeout == defaults.consumer.session_timeout);
-  CHECK(settings.consumer.heartbeat_interval == defaults.consumer.heartbeat_interval);
-  CHECK(settings.consumer.assignment_interval == defaults.consumer.assignment_interval);
-  CHECK(settings.assignment_interval_max == defaults.assignment_interval_max);
+  CHECK(settings.consumer.defaults.session_timeout == defaults.consumer.defaults.session_timeout);
+  CHECK(settings.consumer.defaults.heartbeat_interval == defaults.consumer.defaults.heartbeat_interval);
+  CHECK(settings.consumer.defaults.assignment_interval == defaults.consumer.defaults.assignment_interval);
+  CHECK(settings.consumer.max.assignment_interval == defaults.consumer.max.assignment_interval);
   CHECK(settings.assignors == defaults.assignors);
   CHECK(settings.migration == defaults.migration);
   CHECK(settings.regex_refresh_interval == defaults.regex_refresh_interval);
@@ -61,11 +61,11 @@ TEST_CASE("a group's own times count within the broker's bounds") {
   const auto image = with_group_configs({{"consumer.session.timeout.ms", "50000"},
                                          {"consumer.heartbeat.interval.ms", "1"},
                                          {"consumer.assignment.interval.ms", "99999999"}});
-  const ConsumerGroupTimes times = consumer_group_times(settings, *image, "orders");
+  const GroupTimes times = consumer_group_times(settings, *image, "orders");
   CHECK(times.session_timeout == Duration::from_ms(50'000));
-  CHECK(times.heartbeat_interval == settings.consumer_heartbeat_interval_min);
-  CHECK(times.assignment_interval == settings.assignment_interval_max);
-  CHECK(consumer_group_times(settings, *image, "others").session_timeout == settings.consumer.session_timeout);
+  CHECK(times.heartbeat_interval == settings.consumer.min.heartbeat_interval);
+  CHECK(times.assignment_interval == settings.consumer.max.assignment_interval);
+  CHECK(consumer_group_times(settings, *image, "others").session_timeout == settings.consumer.defaults.session_timeout);
 }
 
 }  // namespace highwater::group

@@ -16,15 +16,19 @@ namespace highwater::group {
 
 struct TimerKey {
   enum class Kind : std::uint8_t {
-    classic_heartbeat,   // of a member: its session ends
-    classic_join,        // of a group: the rebalance begins without those who have not joined
-    classic_sync,        // of a group: members that have not synced are expelled
-    consumer_session,    // of a member of a consumer group
-    consumer_rebalance,  // of a member: the time to give up revoked partitions
-    consumer_join,       // of a classic member in a consumer group
-    consumer_sync,       // likewise
+    classic_heartbeat,      // of a member: its session ends
+    classic_join,           // of a group: the rebalance begins without those who have not joined
+    classic_sync,           // of a group: members that have not synced are expelled
+    consumer_session,       // of a member of a consumer group
+    consumer_rebalance,     // of a member: the time to give up revoked partitions
+    consumer_join,          // of a classic member in a consumer group
+    consumer_sync,          // likewise
+    share_session,          // of a member of a share group
+    streams_session,        // of a member of a streams group
+    streams_rebalance,      // of a member: the time to give up revoked tasks
+    streams_initial_delay,  // of a group: more members may join before its first assignment
   };
-  static constexpr Kind last_kind = Kind::consumer_sync;
+  static constexpr Kind last_kind = Kind::streams_initial_delay;
   Kind kind;
   std::string group;
   std::string member;  // empty where the timer is the group's

@@ -44,8 +44,6 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
     return {name, shown, KeyFate::refused, "this version has no tiered storage"};
   switch (key->support) {
     case configs::Support::built:
-      if (name.starts_with("share.coordinator."))
-        return {name, shown, KeyFate::waits, "only used to create the topic: this version serves no share groups"};
       return {name, shown, KeyFate::acts, ""};
     case configs::Support::not_yet:
       if (configs::is_default(*key, value))

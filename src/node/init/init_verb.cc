@@ -13,7 +13,6 @@
 #include "node/config/config_file.h"
 #include "node/config/load.h"
 #include "node/init/init_directories.h"
-#include "node/init/init_groups.h"
 #include "node/init/init_keys.h"
 
 namespace highwater::node {
@@ -134,8 +133,6 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   (*reactor)->run_until([&directories] { return directories.has_value(); }, looking_max);
   if (!directories) return refuse(ExitStatus::error, "reading the directories took longer than ten minutes");
   print_directories(*directories);
-  for (const std::string& warning : unserved_group_warnings(question.directories))
-    fmt::print("  warning  {}\n", warning);
   if (key_refused || !loaded) return ExitStatus::bad_configuration;
   if (std::ranges::find(*directories, DirectoryFate::refused, &DirectoryVerdict::fate) != directories->end())
     return ExitStatus::error;

@@ -99,16 +99,10 @@ std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition&
   return 1 + store.segment_count() / 8;
 }
 
-std::size_t member_count(const group::Group& source) {
-  return source.type() == group::Group::Type::classic
-             ? static_cast<const group::ClassicGroup&>(source).members().size()
-             : static_cast<const group::ConsumerGroup&>(source).members().size();
-}
-
 std::size_t add_group(const group::Group& source, const group::Offsets& offsets, Snapshot& out) {
-  if (source.is_reserved()) return 1;
-  ++out.groups_by_state[std::string(source.state_name())];
-  GroupSample sample{source.id(), member_count(source), {}};
+  ++out.groups_by_state[std::string(source.type_name())][std::string(source.state_name())];
+  if (source.type() == group::Group::Type::share) return 1;
+  GroupSample sample{source.id(), source.member_count(), {}};
   std::size_t cost = 1;
   std::size_t label_bytes = sample.id.size() + series_overhead_bytes;
   if (const auto* topics = offsets.committed(sample.id)) {
@@ -224,6 +218,8 @@ bool Collector::copy_replicas(const CoreComponents& core, Snapshot& out) {
 bool Collector::copy_groups(const CoreComponents& core, Snapshot& out) {
   std::vector<TopicPartition> pending;
   const bool listed = caller_.call(*core.reactor, [&] {
+    out.share_rebalances += core.coordination->rebalances().share;
+    out.streams_rebalances += core.coordination->rebalances().streams;
     for (const auto& [id, coordinator] : core.coordination->group_coordinators()) {
       const group::GroupMachine* machine = coordinator->loaded_groups();
       if (machine != nullptr && !machine->groups().empty()) pending.push_back(id);

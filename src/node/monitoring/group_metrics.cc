@@ -6,12 +6,36 @@
 namespace highwater::node::monitoring {
 namespace {
 
-void write_group_states(const std::map<std::string, std::size_t>& states, Report& out) {
-  const auto count = [&](const std::string& state) { return states.contains(state) ? states.at(state) : 0; };
+// An empty `state` counts all groups of the type.
+std::size_t count_groups(const Snapshot& node, const std::string& type, std::string_view state = {}) {
   std::size_t total = 0;
-  for (const auto& [state, groups] : states) total += groups;
+  if (const auto states = node.groups_by_state.find(type); states != node.groups_by_state.end())
+    for (const auto& [name, groups] : states->second) total += state.empty() || name == state ? groups : 0;
+  return total;
+}
+
+void write_group_protocols(const Snapshot& node, Report& out) {
+  const std::string prefix = "kafka_server_group_coordinator_metrics_";
+  metrics::Family& all = out.gauge(prefix + "group_count", "Groups that this broker coordinates.");
+  for (const char* type : {"classic", "consumer", "share", "streams"})
+    all.add(metrics::Labels{{"protocol", type}}, count_groups(node, type));
+  metrics::Family& share = out.gauge(prefix + "share_group_count", "Share groups by state.");
+  for (const char* state : {"Empty", "Stable"})
+    share.add(metrics::Labels{{"state", state}}, count_groups(node, "share", state));
+  metrics::Family& streams = out.gauge(prefix + "streams_group_count", "Streams groups by state.");
+  for (const char* state : {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"})
+    streams.add(metrics::Labels{{"state", state}}, count_groups(node, "streams", state));
+  const std::string rebalances = out.name("_group_rebalance_count_total", "_group_rebalance_count");
+  out.counter(prefix + "share" + rebalances, "New epochs of share groups.").add(node.share_rebalances);
+  out.counter(prefix + "streams" + rebalances, "New epochs of streams groups.").add(node.streams_rebalances);
+}
+
+void write_group_states(const Snapshot& node, Report& out) {
+  const auto count = [&](std::string_view state) {
+    return count_groups(node, "classic", state) + count_groups(node, "consumer", state);
+  };
   const std::string prefix = "kafka_coordinator_group_groupmetadatamanager_numgroups";
-  out.gauge(prefix, "Classic and consumer groups that this broker coordinates.").add(total);
+  out.gauge(prefix, "Classic and consumer groups that this broker coordinates.").add(count({}));
   out.gauge(prefix + "empty", "Groups without members.").add(count("Empty"));
   out.gauge(prefix + "stable", "Stable groups.").add(count("Stable"));
   out.gauge(prefix + "preparingrebalance", "Groups in state PreparingRebalance or Assigning.")
@@ -66,7 +90,8 @@ void write_group_metrics(const Snapshot& node, OffsetHistories& histories, Insta
   for (const auto& [id, end] : node.end_offsets)
     if (end >= 0) histories[id].observe(end, now);
 
-  write_group_states(node.groups_by_state, out);
+  write_group_states(node, out);
+  write_group_protocols(node, out);
   LagWriter lags{node, histories, out};
   metrics::Family& members = out.gauge("kafka_consumergroup_members", "Members of a group.");
   for (const GroupSample& group : node.groups) {

@@ -85,7 +85,9 @@ struct Snapshot {
   std::deque<SharePartitionEntry> share_partitions;
 
   std::deque<GroupSample> groups;
-  std::map<std::string, std::size_t> groups_by_state;
+  std::map<std::string, std::map<std::string, std::size_t>> groups_by_state;  // by type, then by state
+  std::uint64_t share_rebalances = 0;
+  std::uint64_t streams_rebalances = 0;
   std::size_t group_label_bytes = 0;
   std::size_t omitted_groups = 0;
   EndOffsets end_offsets;  // of the partitions with committed offsets; no_offset if the leader did not respond

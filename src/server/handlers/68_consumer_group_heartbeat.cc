@@ -2,9 +2,9 @@
 // v1 regular expressions, ids made by members (KIP-1082)
 #include "protocol/messages/consumer_group_heartbeat_request.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
-#include "server/handlers/consumer_protocol.h"
 #include "server/handlers/group_call.h"
 #include "server/handlers/group_handlers.h"
+#include "server/handlers/group_protocols.h"
 
 namespace highwater::server {
 namespace {

@@ -50,4 +50,18 @@ Response failed(api::ErrorCode error) {
   return answer_or_error<Response>(std::unexpected(error));
 }
 
+// For responses and their parts that have an error message.
+template <class Result>
+void explain(Result& result, api::ErrorCode error, std::string_view message = {}) {
+  result.error_code = api::wire_code(error);
+  if (error != api::ErrorCode::none) result.error_message = message.empty() ? api::error_text(error) : message;
+}
+
+template <class Result>
+Result explained(api::ErrorCode error, std::string_view message = {}) {
+  Result result;
+  explain(result, error, message);
+  return result;
+}
+
 }  // namespace highwater::server

@@ -1,13 +1,19 @@
 #include "server/handlers/group_handlers.h"
 
+#include "protocol/messages/alter_share_group_offsets_request.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
 #include "protocol/messages/consumer_group_heartbeat_request.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/delete_groups_request.h"
 #include "protocol/messages/delete_groups_response.h"
+#include "protocol/messages/delete_share_group_offsets_request.h"
+#include "protocol/messages/delete_share_group_offsets_response.h"
 #include "protocol/messages/describe_groups_request.h"
 #include "protocol/messages/describe_groups_response.h"
+#include "protocol/messages/describe_share_group_offsets_request.h"
+#include "protocol/messages/describe_share_group_offsets_response.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/heartbeat_request.h"
@@ -24,6 +30,14 @@
 #include "protocol/messages/offset_delete_response.h"
 #include "protocol/messages/offset_fetch_request.h"
 #include "protocol/messages/offset_fetch_response.h"
+#include "protocol/messages/share_group_describe_request.h"
+#include "protocol/messages/share_group_describe_response.h"
+#include "protocol/messages/share_group_heartbeat_request.h"
+#include "protocol/messages/share_group_heartbeat_response.h"
+#include "protocol/messages/streams_group_describe_request.h"
+#include "protocol/messages/streams_group_describe_response.h"
+#include "protocol/messages/streams_group_heartbeat_request.h"
+#include "protocol/messages/streams_group_heartbeat_response.h"
 #include "protocol/messages/sync_group_request.h"
 #include "protocol/messages/sync_group_response.h"
 #include "server/network/pipeline.h"
@@ -48,6 +62,18 @@ constexpr Handler handlers[] = {
     list_handler<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, consumer_group_heartbeat,
                  rule::per_resource>(),
     list_handler<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, consumer_group_describe,
+                 rule::per_resource>(),
+    list_handler<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, share_group_heartbeat, rule::per_resource>(),
+    list_handler<ShareGroupDescribeRequest, ShareGroupDescribeResponse, share_group_describe, rule::per_resource>(),
+    list_handler<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, streams_group_heartbeat,
+                 rule::per_resource>(),
+    list_handler<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, streams_group_describe,
+                 rule::per_resource>(),
+    list_handler<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, describe_share_group_offsets,
+                 rule::per_resource>(),
+    list_handler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, alter_share_group_offsets,
+                 rule::per_resource>(),
+    list_handler<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, delete_share_group_offsets,
                  rule::per_resource>(),
 };
 

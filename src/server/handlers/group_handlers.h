@@ -30,6 +30,20 @@ io::Task<messages::ConsumerGroupHeartbeatResponse> consumer_group_heartbeat(
     const messages::ConsumerGroupHeartbeatRequest& request, RequestContext& context);
 io::Task<messages::ConsumerGroupDescribeResponse> consumer_group_describe(
     const messages::ConsumerGroupDescribeRequest& request, RequestContext& context);
+io::Task<messages::ShareGroupHeartbeatResponse> share_group_heartbeat(
+    const messages::ShareGroupHeartbeatRequest& request, RequestContext& context);
+io::Task<messages::ShareGroupDescribeResponse> share_group_describe(const messages::ShareGroupDescribeRequest& request,
+                                                                    RequestContext& context);
+io::Task<messages::StreamsGroupHeartbeatResponse> streams_group_heartbeat(
+    const messages::StreamsGroupHeartbeatRequest& request, RequestContext& context);
+io::Task<messages::StreamsGroupDescribeResponse> streams_group_describe(
+    const messages::StreamsGroupDescribeRequest& request, RequestContext& context);
+io::Task<messages::DescribeShareGroupOffsetsResponse> describe_share_group_offsets(
+    const messages::DescribeShareGroupOffsetsRequest& request, RequestContext& context);
+io::Task<messages::AlterShareGroupOffsetsResponse> alter_share_group_offsets(
+    const messages::AlterShareGroupOffsetsRequest& request, RequestContext& context);
+io::Task<messages::DeleteShareGroupOffsetsResponse> delete_share_group_offsets(
+    const messages::DeleteShareGroupOffsetsRequest& request, RequestContext& context);
 
 std::span<const Handler> group_handlers();
 

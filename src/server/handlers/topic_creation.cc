@@ -51,6 +51,53 @@ void TopicCreation::ask_for_state_topic(std::string_view topic) {
   tasks_.spawn(create({std::string(topic)}, {.deadline = reactor_.now() + settings_.network.request_timeout}));
 }
 
+std::vector<std::string> TopicCreation::ask_for_streams_topics(const std::vector<Topic>& topics, Duration pause,
+                                                               const RequestContext& context) {
+  const Instant now = reactor_.now();
+  std::erase_if(streams_failures_, [now](const auto& entry) { return entry.second.until <= now; });
+  const QuotaShare* quota = context.quota(QuotaType::mutation);
+  std::vector<std::string> failures;
+  messages::CreateTopicsRequest request;
+  std::int64_t partitions = 0;
+  for (const Topic& topic : topics) {
+    const std::string name = topic.name.str();
+    if (const auto failed = streams_failures_.find(name); failed != streams_failures_.end()) {
+      failures.push_back(name + " (" + failed->second.reason + ")");
+      continue;
+    }
+    // The controller refuses all topics of a request that has too many partitions; the rest follows with later
+    // heartbeats.
+    const bool fits =
+        request.topics.empty() || partitions + topic.num_partitions <= controller::partitions_per_request_max;
+    if (!fits || asked_for_.size() >= asked_for_max || asked_for_.contains(name)) continue;
+    const bool is_charged = quota != nullptr && topic.num_partitions <= controller::partitions_per_request_max;
+    if (is_charged && quota->try_record(topic.num_partitions, now) > Duration{}) break;
+    asked_for_.insert(name);
+    request.topics.push_back(topic);
+    partitions += topic.num_partitions;
+  }
+  if (request.topics.empty()) return failures;
+  engine::ControllerCaller caller = controller_caller(context);
+  caller.deadline = now + context.doors.settings->network.request_timeout;
+  caller.request_bytes = encoded_size(request, messages::CreateTopicsRequest::highest_version);
+  tasks_.spawn(create_for_streams(std::move(request), std::move(caller), pause));
+  return failures;
+}
+
+io::Task<void> TopicCreation::create_for_streams(messages::CreateTopicsRequest request, engine::ControllerCaller caller,
+                                                 Duration pause) {
+  const auto response = co_await controller_.ask<messages::CreateTopicsResponse>(request, std::move(caller));
+  for (const Topic& topic : request.topics) asked_for_.erase(topic.name.str());
+  for (const auto& result : response.topics) {
+    const api::ErrorCode error = api::error_from_wire(result.error_code);
+    if (error == api::ErrorCode::none || error == api::ErrorCode::topic_already_exists) continue;
+    const std::string_view reason = result.error_message ? result.error_message->view() : api::error_text(error);
+    warn(result.name.view(), error, reason);
+    if (streams_failures_.size() < asked_for_max)
+      streams_failures_[result.name.str()] = {std::string(reason), reactor_.now() + pause};
+  }
+}
+
 void TopicCreation::tell(std::uint64_t waiter) {
   const auto found = waiters_.find(waiter);
   if (found == waiters_.end()) return;

@@ -18,6 +18,7 @@
 #include "io/task.h"
 #include "machines/configs/broker_settings.h"
 #include "protocol/api/error_code.h"
+#include "protocol/messages/create_topics_request.h"
 #include "server/network/request_context.h"
 
 namespace highwater::server {
@@ -41,10 +42,18 @@ class TopicCreation {
   // Begins to create the topic of a coordinator for this broker itself, unless that is under way.
   void ask_for_state_topic(std::string_view topic);
 
+  // Starts to create the internal topics of a streams group, as the client. A topic that fails is not tried again for
+  // `pause`; the result has "name (reason)" for each such topic.
+  using Topic = messages::CreateTopicsRequest::CreatableTopic;
+  std::vector<std::string> ask_for_streams_topics(const std::vector<Topic>& topics, Duration pause,
+                                                  const RequestContext& context);
+
  private:
   static constexpr Duration wait_max = Duration::from_ms(500);
 
   io::Task<void> create(std::vector<std::string> topics, engine::ControllerCaller caller);
+  io::Task<void> create_for_streams(messages::CreateTopicsRequest request, engine::ControllerCaller caller,
+                                    Duration pause);
   io::Task<void> create_and_tell(std::uint64_t waiter, io::Task<void> creation);
   io::Task<void> give_up(std::uint64_t waiter);
   void tell(std::uint64_t waiter);
@@ -60,6 +69,11 @@ class TopicCreation {
   std::set<std::string, std::less<>> asked_for_;
   // State topics that cannot have their replicas. Clients ask for them again and again; one line says it.
   std::set<std::string, std::less<>> warned_of_;
+  struct Failure {
+    std::string reason;
+    Instant until;
+  };
+  std::map<std::string, Failure, std::less<>> streams_failures_;  // at most asked_for_max
   io::TaskGroup tasks_;
 };
 

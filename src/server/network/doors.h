@@ -13,6 +13,7 @@ struct BrokerSettings;
 namespace highwater::engine {
 class BrokerConnections;
 class ControllerChannel;
+class EndOffsetClient;
 class GroupDoor;
 class Markers;
 class MetadataPublisher;
@@ -53,6 +54,7 @@ struct Doors {
   engine::SharePartitions* share_partitions = nullptr;  // likewise
   engine::SharePersister* share_persister = nullptr;    // likewise
   engine::ShareStateRouter* share_state = nullptr;      // likewise
+  engine::EndOffsetClient* end_offsets = nullptr;       // likewise
   engine::ControllerChannel* controller = nullptr;
   engine::RaftService* metadata_log = nullptr;              // on the listeners of controllers alone
   engine::BrokerConnections* broker_connections = nullptr;  // likewise

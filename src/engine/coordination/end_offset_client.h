@@ -1,0 +1,37 @@
+// Asks partition leaders on other brokers for their high watermarks, which the lag of a share group needs. One per
+// core. Kafka: NetworkPartitionMetadataClient.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/coordination/gathered_calls.h"
+#include "engine/partition/outcomes.h"
+#include "link/peers.h"
+#include "machines/metadata/image.h"
+
+namespace highwater::engine {
+
+class EndOffsetClient {
+ public:
+  // `image` is the newest of this core; `listener` is inter.broker.listener.name.
+  EndOffsetClient(io::Reactor& reactor, const metadata::ImageHandle& image, NodeId self, std::string listener,
+                  const link::Security& security);
+
+  // Does not retry. NETWORK_EXCEPTION: the leader did not respond.
+  io::Future<OffsetResult> latest(NodeId leader, std::string topic, std::int32_t partition) {
+    return calls_.call(leader, {std::move(topic), partition});
+  }
+
+ private:
+  using Query = std::pair<std::string, std::int32_t>;
+  io::Task<std::vector<OffsetResult>> send(NodeId node, std::vector<Query> queries);
+
+  const metadata::ImageHandle& image_;
+  std::string listener_;
+  link::Peers peers_;
+  GatheredCalls<Query, OffsetResult> calls_;
+};
+
+}  // namespace highwater::engine

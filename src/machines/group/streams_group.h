@@ -1,0 +1,137 @@
+// The state of one streams group (KIP-1071) and its records. As in a consumer group, members move towards a target
+// assignment one heartbeat at a time, but what is assigned are the tasks of a topology. Kafka: StreamsGroup.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "machines/group/assigned_group.h"
+#include "machines/group/streams_tasks.h"
+#include "machines/group/streams_topology.h"
+
+namespace highwater::group {
+
+struct StreamsMember {
+  struct Endpoint {
+    std::string host;
+    std::uint16_t port = 0;
+
+    bool operator==(const Endpoint&) const = default;
+  };
+  struct Details {
+    std::optional<std::string> instance_id;
+    std::optional<std::string> rack_id;
+    std::string client_id;
+    std::string client_host;
+    std::int32_t rebalance_timeout_ms = -1;
+    std::int32_t topology_epoch = -1;
+    std::string process_id;
+    std::optional<Endpoint> endpoint;  // for interactive queries
+    std::map<std::string, std::string> tags;
+
+    bool operator==(const Details&) const = default;
+  };
+  enum class State : std::int8_t { stable = 1, unrevoked_tasks = 2, unreleased_tasks = 3, unknown = 127 };
+  struct Current {
+    std::int32_t epoch = 0;
+    std::int32_t previous_epoch = 0;
+    State state = State::stable;
+    StreamsTasks assigned;
+    StreamsTasks revoking;
+
+    bool is_reconciled_to(std::int32_t target_epoch) const { return state == State::stable && epoch == target_epoch; }
+    bool operator==(const Current&) const = default;
+  };
+  Details details;
+  Current current;
+};
+
+// What a group epoch was started with, besides its members.
+struct StreamsEpochInputs {
+  std::int64_t metadata_hash = 0;
+  std::int32_t validated_topology_epoch = -1;  // -1: the topics do not fit the topology
+  std::map<std::string, std::string> assignment_configs;
+
+  bool operator==(const StreamsEpochInputs&) const = default;
+};
+
+class StreamsGroup final : public Group {
+ public:
+  static constexpr Type kind = Type::streams;
+  static constexpr std::int16_t epoch_record = 17;
+  static bool is_record(std::int16_t type) { return type == epoch_record || (type >= 19 && type <= 23); }
+  static bool is_member_record(std::int16_t type);
+
+  using Group::Group;
+
+  Type type() const override { return kind; }
+  std::string_view state_name() const override;
+  std::string_view protocol_type() const override { return "streams"; }
+  bool is_empty() const override { return members_.empty(); }
+  std::size_t member_count() const override { return members_.size(); }
+  ErrorCode check_commit(const Committer& who) const override;
+  ErrorCode check_partition_commit(const Committer& who, const CommitTopic& topic,
+                                   std::int32_t partition) const override;
+  ErrorCode check_fetch(std::string_view member_id, std::int32_t member_epoch) const override;
+  ErrorCode check_offset_delete() const override { return ErrorCode::none; }
+  ErrorCode check_delete() const override { return is_empty() ? ErrorCode::none : ErrorCode::non_empty_group; }
+  bool is_subscribed_to(std::string_view topic) const override;
+  std::optional<std::int64_t> idle_since(std::int64_t commit_timestamp, std::string_view /*topic*/) const override {
+    return commit_timestamp;
+  }
+  void add_tombstones(std::vector<StateRecord>& records) const override;
+
+  const GroupEpochs& epochs() const { return epochs_; }
+  const StreamsEpochInputs& inputs() const { return inputs_; }
+  const std::shared_ptr<const StreamsTopology>& topology() const { return topology_; }  // null only in a partial log
+  const std::map<std::string, StreamsMember, std::less<>>& members() const { return members_; }
+  const StreamsMember* find(std::string_view member) const;
+  const StreamsTasks* target_of(std::string_view member) const;
+  // A task must not be active twice, nor twice in one process: both copies would use the same state directory.
+  bool is_unreleased(const StreamsTask& task, const std::string& process) const;
+
+  // Returns false if the value cannot be decoded.
+  bool apply(const GroupRecordKey& key, std::optional<ByteView> value);
+
+  // The rest is not stored.
+  struct Configuration {
+    std::shared_ptr<const ConfiguredTopology> topology;  // null until a heartbeat has configured it
+    std::int64_t metadata_hash = 0;
+    Offset image_offset = no_offset;  // at which the hash was computed
+  };
+  Configuration configuration;
+  std::optional<std::string> shutdown_requester;  // until the group is empty
+  std::int32_t endpoints_epoch = 0;
+
+ private:
+  void set_current(StreamsMember& member, StreamsMember::Current current);
+  void remove_member(const std::string& member);
+
+  GroupEpochs epochs_;
+  StreamsEpochInputs inputs_;
+  std::shared_ptr<const StreamsTopology> topology_;
+  std::map<std::string, StreamsMember, std::less<>> members_;
+  std::map<std::string, StreamsTasks, std::less<>> targets_;
+  // The members that have a task or are revoking it.
+  std::map<StreamsTask, std::vector<const StreamsMember*>> owners_;
+};
+
+namespace streams_records {
+
+StateRecord epoch(std::string_view group, std::int32_t epoch, const StreamsEpochInputs& inputs);
+StateRecord assignment_epoch(std::string_view group, std::int32_t epoch, WallTime now);
+StateRecord topology(std::string_view group, const messages::StreamsGroupTopologyValue& topology);
+StateRecord details(std::string_view group, std::string_view member, const StreamsMember::Details& details);
+StateRecord target(std::string_view group, std::string_view member, const StreamsTasks& tasks);
+StateRecord current(std::string_view group, std::string_view member, const StreamsMember::Current& current);
+// In the order that Kafka's loader requires.
+std::vector<StateRecord> member_tombstones(std::string_view group, std::string_view member);
+
+}  // namespace streams_records
+
+}  // namespace highwater::group

@@ -1,0 +1,235 @@
+// What an admitted heartbeat changes in a streams group, and the group's timers.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "machines/group/consumer_group.h"
+#include "machines/group/streams_groups.h"
+
+namespace highwater::group {
+namespace {
+
+using messages::StreamsGroupHeartbeatResponse;
+using StreamsState = StreamsMember::State;
+
+// A member that did not list its tasks may still have any of them.
+bool may_own_any(const std::optional<StreamsTasks>& owned, const StreamsTasks& tasks) {
+  return std::ranges::any_of(tasks, [&](const auto& task) { return !owned || owned->contains(task.first); });
+}
+
+// A member first revokes what it must give up. Only then does it reach the target's epoch, and get the tasks that
+// others have released.
+StreamsMember::Current next_tasks(const StreamsGroup& group, const StreamsMember& member, const StreamsTasks& target,
+                                  const std::optional<StreamsTasks>& owned) {
+  const StreamsMember::Current& current = member.current;
+  const bool was_revoking = current.state == StreamsState::unrevoked_tasks;
+  if (was_revoking && may_own_any(owned, current.revoking)) return current;
+
+  StreamsMember::Current next{group.epochs().assignment, current.epoch, StreamsState::stable, {}, {}};
+  for (const auto& task : current.assigned) (target.contains(task.first) ? next.assigned : next.revoking).insert(task);
+  if (may_own_any(owned, next.revoking)) {
+    next.state = StreamsState::unrevoked_tasks;
+    next.epoch = was_revoking ? current.epoch + 1 : current.epoch;
+    return next;
+  }
+  next.revoking.clear();
+  for (const auto& [task, unused] : target) {
+    if (next.assigned.contains(task)) continue;
+    if (group.is_unreleased(task, member.details.process_id)) {
+      next.state = StreamsState::unreleased_tasks;
+    } else {
+      next.assigned.emplace(task, task.role == TaskRole::active ? next.epoch : 0);
+    }
+  }
+  return next;
+}
+
+std::vector<StreamsGroupHeartbeatResponse::Status> statuses(const StreamsGroup& group, const StreamsMember& member,
+                                                            std::string_view delay) {
+  std::vector<StreamsGroupHeartbeatResponse::Status> all;
+  const auto add = [&](StreamsStatus status, std::string_view detail) {
+    all.push_back({std::to_underlying(status), detail});
+  };
+  if (const std::int32_t epoch = group.topology()->value.epoch; member.details.topology_epoch < epoch)
+    add(StreamsStatus::stale_topology,
+        fmt::format("The member's topology epoch {} is behind the group's topology epoch {}.",
+                    member.details.topology_epoch, epoch));
+  if (!delay.empty()) add(StreamsStatus::assignment_delayed, delay);
+  if (const auto& problem = group.configuration.topology->problem) add(problem->status, problem->detail);
+  if (group.shutdown_requester)
+    add(StreamsStatus::shutdown_application,
+        fmt::format("Streams group member {:.1000} encountered a fatal error and requested a shutdown for the entire "
+                    "application.",
+                    *group.shutdown_requester));
+  return all;
+}
+
+}  // namespace
+
+void StreamsGroups::on_heartbeat(RequestId request, const Caller& caller, const Heartbeat& what, Now now) {
+  Outcome outcome;
+  if (auto why = check_request(what)) {
+    outcome = std::unexpected(std::move(*why));
+  } else {
+    outcome = what.member_epoch == left_epoch ? leave(what) : heartbeat(caller, what, now);
+  }
+  if (!outcome) outcome = StreamsHeartbeatAnswer{response_to<StreamsGroupHeartbeatResponse>(outcome.error()), {}};
+  book_.answer(request, std::move(*outcome));
+}
+
+StreamsGroups::Outcome StreamsGroups::heartbeat(const Caller& caller, const Heartbeat& what, Now now) {
+  auto admitted = admit(caller, what);
+  if (!admitted) return std::unexpected(std::move(admitted.error()));
+  const std::string id = what.group_id.str();
+  const std::string member_id = what.member_id.str();
+  const bool is_joining = what.member_epoch == joining_epoch;
+  if (is_joining) book_.log.info("[GroupId {}] Member {} joins the streams group.", id, member_id);
+  const StreamsGroupSettings settings = streams_group_settings(book_.settings, *book_.image, id);
+  StreamsGroup& group = store(id, *admitted, settings, now);
+  const StreamsMember& member = *group.find(member_id);
+  // A member with an older epoch has missed the response that carried its tasks.
+  const bool needs_tasks = is_joining || what.member_epoch != member.current.epoch;
+  const std::string_view delay = renew_target(group, settings, now);
+  const bool has_changed = reconcile(group, member_id, admitted->owned, now);
+  book_.timers.set({TimerKey::Kind::streams_session, id, member_id}, now.instant + settings.times.session_timeout);
+  if (what.shutdown_application && !group.shutdown_requester) group.shutdown_requester = member_id;
+
+  StreamsHeartbeatAnswer answer{{}, group.configuration.topology->missing_topics};
+  StreamsGroupHeartbeatResponse& response = answer.response;
+  response.member_id = member_id;
+  response.member_epoch = member.current.epoch;
+  response.heartbeat_interval_ms = static_cast<std::int32_t>(settings.times.heartbeat_interval.ms());
+  response.status = statuses(group, member, delay);
+  if (needs_tasks || has_changed)
+    list_tasks(member.current.assigned, response.active_tasks.emplace(), response.standby_tasks.emplace(),
+               response.warmup_tasks.emplace());
+  if ((is_joining || has_changed) && member.details.endpoint) ++group.endpoints_epoch;
+  response.endpoint_information_epoch = group.endpoints_epoch;
+  if (what.endpoint_information_epoch != group.endpoints_epoch) response.partitions_by_user_endpoint = endpoints(group);
+  return answer;
+}
+
+StreamsGroup& StreamsGroups::store(const std::string& id, Admitted& admitted, const StreamsGroupSettings& settings,
+                                   Now now) {
+  if (Group* other = book_.find(id); other != nullptr && other->type() == Group::Type::classic) {
+    classic_.release(static_cast<ClassicGroup&>(*other));
+    book_.end(*other);
+    book_.log.info("[GroupId {}] Converted the empty classic group to a streams group.", id);
+  }
+  const bool was_empty = find(id) == nullptr || find(id)->is_empty();
+  const bool member_has_changed = admitted.member_record.has_value();
+  if (admitted.member_record) write(std::move(*admitted.member_record));
+  if (admitted.topology_record) write(std::move(*admitted.topology_record));
+  StreamsGroup& group = *find(id);
+  group.configuration = admitted.configuration;
+
+  const StreamsEpochInputs inputs{group.configuration.metadata_hash,
+                                  group.configuration.topology->problem ? -1 : group.topology()->value.epoch,
+                                  {{"num.standby.replicas", std::to_string(settings.standby_replicas)}}};
+  if (member_has_changed || inputs != group.inputs()) begin_epoch(group, inputs);
+  if (was_empty && settings.initial_delay > Duration() && !waits_for_members(group))
+    book_.timers.set({TimerKey::Kind::streams_initial_delay, id, {}}, now.instant + settings.initial_delay);
+  return group;
+}
+
+void StreamsGroups::begin_epoch(const StreamsGroup& group, const StreamsEpochInputs& inputs) {
+  write(streams_records::epoch(group.id(), group.epochs().group + 1, inputs));
+  ++book_.rebalances.streams;
+  book_.log.info("[GroupId {}] Bumped streams group epoch to {}.", group.id(), group.epochs().group);
+}
+
+bool StreamsGroups::waits_for_members(const StreamsGroup& group) const {
+  return book_.timers.is_set({TimerKey::Kind::streams_initial_delay, group.id(), {}});
+}
+
+std::string_view StreamsGroups::renew_target(StreamsGroup& group, const StreamsGroupSettings& settings, Now now) {
+  if (waits_for_members(group)) return "Assignment delayed due to the configured initial rebalance delay.";
+  if (!group.epochs().needs_assignment()) return {};
+  if (group.epochs().assigned_within(settings.times.assignment_interval, now.wall))
+    return "Assignment delayed due to the configured assignment interval.";
+
+  std::vector<TaskCandidate> candidates;
+  for (const auto& [id, member] : group.members())
+    candidates.push_back({member.details.process_id, group.target_of(id)});
+  const std::vector<StreamsTasks> assignments =
+      assign_tasks(candidates, group.configuration.topology->tasks, settings.standby_replicas);
+  std::size_t i = 0;
+  for (const auto& [id, member] : group.members()) {
+    const StreamsTasks& next = assignments[i++];
+    const StreamsTasks* previous = group.target_of(id);
+    if (previous == nullptr || *previous != next) write(streams_records::target(group.id(), id, next));
+  }
+  write(streams_records::assignment_epoch(group.id(), group.epochs().group, now.wall));
+  return {};
+}
+
+bool StreamsGroups::reconcile(StreamsGroup& group, const std::string& id, const std::optional<StreamsTasks>& owned,
+                              Now now) {
+  const StreamsMember& member = *group.find(id);
+  if (member.current.is_reconciled_to(group.epochs().assignment)) return false;
+  const StreamsTasks nothing;
+  const StreamsTasks* target = group.target_of(id);
+  const StreamsMember::Current next = next_tasks(group, member, target != nullptr ? *target : nothing, owned);
+  if (next == member.current) return false;
+  const bool has_changed = next.assigned != member.current.assigned;
+  write(streams_records::current(group.id(), id, next));
+  set_rebalance_timer(group, id, now);
+  return has_changed;
+}
+
+void StreamsGroups::set_rebalance_timer(const StreamsGroup& group, const std::string& id, Now now) {
+  const StreamsMember& member = *group.find(id);
+  TimerKey key{TimerKey::Kind::streams_rebalance, group.id(), id};
+  if (member.current.state != StreamsState::unrevoked_tasks) return book_.timers.cancel(key);
+  book_.timers.set(std::move(key), now.instant + Duration::from_ms(member.details.rebalance_timeout_ms));
+}
+
+StreamsGroups::Outcome StreamsGroups::leave(const Heartbeat& what) {
+  const std::string member = what.member_id.str();
+  StreamsGroup* group = find(what.group_id.view());
+  if (group == nullptr) return std::unexpected(missing_group(book_, what.group_id.view(), "streams"));
+  if (group->find(member) == nullptr) return std::unexpected(unknown_member(group->id(), member));
+  if (what.shutdown_application && !group->shutdown_requester) group->shutdown_requester = member;
+  book_.log.info("[GroupId {}] Member {} left the streams group.", group->id(), member);
+  remove_member(*group, member);
+  StreamsHeartbeatAnswer answer;
+  answer.response.member_id = member;
+  answer.response.member_epoch = left_epoch;
+  return answer;
+}
+
+void StreamsGroups::remove_member(StreamsGroup& group, const std::string& member) {
+  for (StateRecord& record : streams_records::member_tombstones(group.id(), member)) write(std::move(record));
+  book_.timers.cancel({TimerKey::Kind::streams_session, group.id(), member});
+  book_.timers.cancel({TimerKey::Kind::streams_rebalance, group.id(), member});
+  begin_epoch(group, group.inputs());
+}
+
+void StreamsGroups::on_timer(const TimerKey& key, Now now) {
+  StreamsGroup* group = find(key.group);
+  if (group == nullptr || group->is_empty()) return;
+  if (key.kind == TimerKey::Kind::streams_initial_delay) {
+    renew_target(*group, streams_group_settings(book_.settings, *book_.image, key.group), now);
+  } else if (group->find(key.member) != nullptr) {
+    const bool is_silent = key.kind == TimerKey::Kind::streams_session;
+    book_.log.info("[GroupId {}] Member {} fenced from the group because {}.", key.group, key.member,
+                   is_silent ? "the member session expired" : "it did not revoke its tasks within the timeout");
+    remove_member(*group, key.member);
+  }
+}
+
+void StreamsGroups::on_loaded(Now now) {
+  for (const auto& [id, unused] : book_.groups) {
+    const StreamsGroup* group = find(id);
+    if (group == nullptr) continue;
+    book_.log.info("Loaded streams group {} with {} members.", id, group->member_count());
+    const Duration timeout = streams_group_settings(book_.settings, *book_.image, id).times.session_timeout;
+    for (const auto& [member, state] : group->members()) {
+      book_.timers.set({TimerKey::Kind::streams_session, id, member}, now.instant + timeout);
+      set_rebalance_timer(*group, member, now);
+    }
+  }
+}
+
+}  // namespace highwater::group

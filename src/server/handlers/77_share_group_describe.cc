@@ -1,0 +1,29 @@
+// ShareGroupDescribe (KIP-932): share groups with their members and assignments.
+#include "protocol/messages/share_group_describe_request.h"
+#include "protocol/messages/share_group_describe_response.h"
+#include "server/handlers/group_description.h"
+#include "server/handlers/group_handlers.h"
+#include "server/handlers/group_protocols.h"
+
+namespace highwater::server {
+namespace {
+
+using messages::ShareGroupDescribeResponse;
+
+bool may_see_assignments(const ShareGroupDescribeResponse::DescribedGroup& group, const RequestContext& context) {
+  for (const auto& member : group.members)
+    for (const auto& topic : member.assignment.topic_partitions)
+      if (!context.allows(Operation::describe, Resource::topic, topic.topic_name.view())) return false;
+  return true;
+}
+
+}  // namespace
+
+io::Task<ShareGroupDescribeResponse> share_group_describe(const messages::ShareGroupDescribeRequest& request,
+                                                          RequestContext& context) {
+  return describe_each_group<ShareGroupDescribeResponse>(
+      request, context,
+      {serves_share_groups(context), &group::GroupMachine::describe_share_group, may_see_assignments});
+}
+
+}  // namespace highwater::server

@@ -1,0 +1,29 @@
+// StreamsGroupDescribe (KIP-1071): streams groups with their topology, members and tasks.
+#include "protocol/messages/streams_group_describe_request.h"
+#include "protocol/messages/streams_group_describe_response.h"
+#include "server/handlers/group_description.h"
+#include "server/handlers/group_handlers.h"
+#include "server/handlers/group_protocols.h"
+#include "server/handlers/topology_topics.h"
+
+namespace highwater::server {
+namespace {
+
+using messages::StreamsGroupDescribeResponse;
+
+bool may_see_topology(const StreamsGroupDescribeResponse::DescribedGroup& group, const RequestContext& context) {
+  if (!group.topology || !group.topology->subtopologies) return true;
+  return may_describe_all(topology_topics(*group.topology->subtopologies), context);
+}
+
+}  // namespace
+
+io::Task<StreamsGroupDescribeResponse> streams_group_describe(const messages::StreamsGroupDescribeRequest& request,
+                                                              RequestContext& context) {
+  return describe_each_group<StreamsGroupDescribeResponse>(
+      request, context,
+      {serves_streams_groups(context), &group::GroupMachine::describe_streams_group, may_see_topology,
+       "The described group uses topics that the client is not authorized to describe."});
+}
+
+}  // namespace highwater::server
