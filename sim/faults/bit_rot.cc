@@ -2,7 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "protocol/records/batch_scan.h"
@@ -55,7 +57,56 @@ std::vector<BatchPlace> batches_below(io::sim::Disk& disk, const std::string& fo
   return found;
 }
 
+Offset checkpointed(io::sim::Disk& disk, const std::string& file, const Candidate& log) {
+  for (const Candidate& each : candidates_in(disk.content(file).value_or(std::string())))
+    if (each.topic == log.topic && each.partition == log.partition) return each.recovery_point;
+  return 0;
+}
+
+// The batches that this node knows to be durable and committed, also after a crash.
+std::vector<BatchPlace> settled_batches(NodeHost& node, const Candidate& log) {
+  io::sim::Disk& disk = node.machine().disk();
+  for (const std::string& root : node.settings().log_dirs) {
+    const Offset end = std::min(checkpointed(disk, root + "/recovery-point-offset-checkpoint", log),
+                                checkpointed(disk, root + "/replication-offset-checkpoint", log));
+    if (end > 0) return batches_below(disk, fmt::format("{}/{}-{}", root, log.topic, log.partition), end);
+  }
+  return {};
+}
+
+std::string settled_bytes(NodeHost& node, const std::vector<BatchPlace>& batches) {
+  std::string bytes, path, file;
+  for (const BatchPlace& batch : batches) {
+    if (std::exchange(path, batch.path) != batch.path) file = node.machine().disk().content(path).value_or("");
+    bytes.append(file, batch.position, batch.size);
+  }
+  return bytes;
+}
+
 }  // namespace
+
+std::optional<RottenBit> choose_repairable_bit(NodeHost& node, const std::vector<NodeHost*>& peers, Random& random) {
+  const std::optional<RottenBit> any = choose_bit(node, random);
+  if (!any.has_value()) return std::nullopt;
+  const Candidate log{any->topic, any->partition};
+  const std::vector<BatchPlace> batches = settled_batches(node, log);
+  if (batches.empty()) return std::nullopt;
+  const auto count = static_cast<std::ptrdiff_t>(1 + random.below(batches.size()));
+  const std::vector<BatchPlace> up_to_it(batches.begin(), batches.begin() + count);
+  // Equal prefixes are sound. Logs that are all refused at the start cannot repair each other, so the peer's whole log
+  // must be sound too: it has to agree with this one as far as both go.
+  const std::string ours = settled_bytes(node, batches);
+  const std::size_t needed = settled_bytes(node, up_to_it).size();
+  const bool has_good_copy = std::ranges::any_of(peers, [&](NodeHost* peer) {
+    const std::string theirs = settled_bytes(*peer, settled_batches(*peer, log));
+    return theirs.size() >= needed && (theirs.starts_with(ours) || ours.starts_with(theirs));
+  });
+  if (!has_good_copy) return std::nullopt;
+  const BatchPlace& batch = up_to_it.back();
+  const std::uint64_t byte = random.below(random.below(2) == 0 ? first_checksummed : batch.size);
+  if (byte == records::header::magic - 1) return std::nullopt;
+  return RottenBit{&node, log.topic, log.partition, batch.path, batch.position + byte, any->bit};
+}
 
 std::optional<RottenBit> choose_bit(NodeHost& node, Random& random) {
   io::sim::Disk& disk = node.machine().disk();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "foundation/base/random.h"
 #include "world/node_host.h"
@@ -26,5 +27,9 @@ struct RottenBit {
 
 // Nothing when the chosen directory has no such batch. Only topics of writers ("t0", "t1"...) are chosen: they stay.
 std::optional<RottenBit> choose_bit(NodeHost& node, Random& random);
+
+// A bit that the cluster has to repair: of a committed batch that is sound here and on a peer. It may lie in any field
+// but the last byte of the leader epoch, where a flip can yield a neighbouring epoch that no replica can tell alone.
+std::optional<RottenBit> choose_repairable_bit(NodeHost& node, const std::vector<NodeHost*>& peers, Random& random);
 
 }  // namespace highwater::sim

@@ -76,6 +76,8 @@ void FaultPlan::strike(Rule& rule) {
       return disk(node, what, draws);
     case FaultKind::bit_rot:
       return rot(number, lasts, draws);
+    case FaultKind::bit_flip:
+      return flip(number, draws);
     case FaultKind::client_kill:
       return kill_client(what, lasts, draws);
     case FaultKind::clock:
@@ -183,6 +185,16 @@ void FaultPlan::rot(std::size_t node, Duration lasts, Random& draws) {
   targets_.workloads[node]->rotten.insert({bit->topic, bit->partition});
   rotten_.push_back(bit);
   world_->at(world_->now() + lasts, [this, number = rotten_.size() - 1] { repair(number); });
+}
+
+void FaultPlan::flip(std::size_t node, Random& draws) {
+  std::vector<NodeHost*> peers;
+  for (std::size_t i = 0; i < targets_.nodes.size(); ++i)
+    if (i != node && targets_.workloads[i] == targets_.workloads[node]) peers.push_back(targets_.nodes[i]);
+  const std::optional<RottenBit> bit = choose_repairable_bit(*targets_.nodes[node], peers, draws);
+  if (!bit.has_value()) return;
+  bit->flip();
+  targets_.workloads[node]->rotten.insert({bit->topic, bit->partition});
 }
 
 // A log that was refused is opened again by a new process only.

@@ -58,6 +58,7 @@ class FaultPlan {
   void disk(NodeHost& node, const FaultRule& rule, Random& draws);
   void rot(std::size_t node, Duration lasts, Random& draws);
   void repair(std::size_t number);
+  void flip(std::size_t node, Random& draws);
   void kill_client(const FaultRule& rule, Duration lasts, Random& draws);
 
   io::sim::World* world_;

@@ -12,8 +12,9 @@ namespace highwater::sim {
 namespace {
 
 constexpr std::array<std::string_view, fault_kind_count> fault_names = {
-    "kill",  "kill_step", "stop",       "power",   "reset",       "cut",       "slow_disk", "full_disk", "disk_error",
-    "clock", "pause",     "read_error", "bit_rot", "client_kill", "dir_error", "cut_nodes", "isolate",   "delay"};
+    "kill",      "kill_step",  "stop",    "power", "reset",      "cut",     "slow_disk",
+    "full_disk", "disk_error", "clock",   "pause", "read_error", "bit_rot", "client_kill",
+    "dir_error", "cut_nodes",  "isolate", "delay", "bit_flip"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
     "acked", "dense",  "order",  "duplicates", "refused",   "metadata",    "answered",
     "files", "groups", "epochs", "replicas",   "survivors", "transactions"};

@@ -42,8 +42,9 @@ enum class FaultKind : std::uint8_t {
   cut_nodes,    // two nodes of a cluster do not reach each other, in one direction or both
   isolate,      // a node and all others of its cluster likewise
   delay,        // everything that is sent takes longer
+  bit_flip,     // a bit of a batch that another replica has too flips, and stays so
 };
-inline constexpr std::size_t fault_kind_count = 18;
+inline constexpr std::size_t fault_kind_count = 19;
 
 struct FaultRule {
   FaultKind kind = FaultKind::kill;
