@@ -1,9 +1,9 @@
 """How long a producer waits when a broker dies or freezes, beside Apache Kafka: one topic of one partition on three brokers,
 1,000 records a second with acks=all, Kafka's own client with its defaults, both clusters with theirs. Faults take turns
 between the clusters; each fault begins when all three replicas are in sync. Apache Kafka needs a quarter of a minute for most
-of them, so it may get fewer.
+of them, so it may get fewer. silent_leaders.py measures the leaders that freeze or are isolated; --silent runs only those.
 
-failover.py --binary PATH --jars DIR [--faults N] [--apache-faults N] [--kind KIND]"""
+failover.py --binary PATH --jars DIR [--faults N] [--apache-faults N] [--kind KIND | --silent]"""
 
 import argparse
 import os
@@ -21,6 +21,7 @@ sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE,
 from cell import Conversation  # noqa: E402
 from clusters import CONTROLLER, Cluster, Node, placement_of  # noqa: E402
 from servers import Apache  # noqa: E402
+from silent_leaders import measure_silent_leaders  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 TOPIC, RECORDS_PER_SECOND = "steady", 1000
@@ -160,9 +161,15 @@ def main() -> int:
     parser.add_argument("--jars", required=True)
     parser.add_argument("--faults", type=int, default=10, help="of each kind")
     parser.add_argument("--apache-faults", type=int, default=10, help="of each kind, at most as many")
-    parser.add_argument("--kind", action="append", choices=list(FAULTS), help="only faults of this kind; may be given again")
+    only = parser.add_mutually_exclusive_group()
+    only.add_argument("--kind", action="append", choices=list(FAULTS), help="only faults of this kind; may be given again")
+    only.add_argument("--silent", action="store_true", help="only frozen and isolated leaders; with --apache-faults 0, on Highwater alone")
     arguments = parser.parse_args()
-    missed = measure_failover(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults, arguments.kind)
+    missed = []
+    if not arguments.silent:
+        missed += measure_failover(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults, arguments.kind)
+    if not arguments.kind:
+        missed += measure_silent_leaders(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults)
     return 1 if missed else 0
 
 

@@ -21,6 +21,7 @@ from failover import measure_failover  # noqa: E402
 from groups import measure_groups  # noqa: E402
 from new_leaders import measure_new_leaders  # noqa: E402
 from replication import measure_replication  # noqa: E402
+from silent_leaders import measure_silent_leaders  # noqa: E402
 from transactions import measure_transactions  # noqa: E402
 from tool_start import measure_tool_start  # noqa: E402
 from two_cores import measure_two_cores  # noqa: E402
@@ -178,6 +179,7 @@ def main():
         missed += measure_tool_start(os.path.join(arguments.bin, "highwater"), arguments.jars)
     if arguments.only in "failover" and arguments.jars:
         missed += measure_failover(os.path.join(arguments.bin, "highwater"), arguments.jars)
+        missed += measure_silent_leaders(os.path.join(arguments.bin, "highwater"), arguments.jars)
     if arguments.only in "replication":
         missed += measure_replication(arguments.bin, arguments.jars)
     if arguments.only in "comeback":

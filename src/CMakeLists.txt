@@ -20,6 +20,7 @@ highwater_room(machines/configs DEPS foundation/base)
 highwater_room(machines/log DEPS foundation/base foundation/compress foundation/crypto protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
 highwater_room(machines/replica DEPS foundation/base)
+highwater_room(machines/liveness DEPS foundation/base foundation/wire)
 highwater_room(machines/sasl DEPS foundation/base foundation/crypto foundation/regex LIBRARIES PkgConfig::CJOSE)
 highwater_room(machines/metadata DEPS foundation/base foundation/wire protocol/messages)
 highwater_room(machines/quota DEPS foundation/base machines/metadata)
@@ -57,7 +58,8 @@ highwater_room(engine/controller DEPS foundation/base protocol/api protocol/mess
   TEST_DEPS io/sim)
 highwater_room(engine/membership DEPS foundation/base foundation/wire protocol/api protocol/messages io link engine/routing
   engine/metadata_log engine/raft engine/controller)
-highwater_room(engine/quorum DEPS engine/metadata_log engine/raft engine/controller engine/membership
+highwater_room(engine/liveness DEPS foundation/base machines/liveness machines/replica io link engine/raft engine/controller)
+highwater_room(engine/quorum DEPS engine/metadata_log engine/raft engine/controller engine/membership engine/liveness
   TEST_DEPS io/sim io/linux)
 highwater_room(engine/log_dirs DEPS foundation/base io engine/routing engine/storage TEST_DEPS engine/test_node)
 highwater_room(engine/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
@@ -87,7 +89,7 @@ highwater_room(server/network DEPS auth/server foundation/metrics foundation/bas
   machines/quota machines/access machines/controller io engine/routing engine/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
-  machines/metadata machines/controller machines/txn io engine/replica_manager engine/membership engine/coordination engine/share server/network
+  machines/metadata machines/controller machines/liveness machines/txn io engine/replica_manager engine/membership engine/coordination engine/share server/network
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
@@ -167,7 +169,7 @@ if(NOT HIGHWATER_SANITIZE)
 endif()
 
 highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
-  foundation/json foundation/regex machines/sasl io/tls node/config tools/frame)
+  foundation/json foundation/regex machines/liveness machines/sasl io/tls node/config tools/frame)
 
 # The services and their libraries list their modules beside the code.
 file(GLOB module_lists CONFIGURE_DEPENDS */modules.cmake */*/modules.cmake)

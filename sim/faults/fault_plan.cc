@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "checkers/leader_watch.h"
 #include "io/sim/fabric.h"
 #include "io/sim/process.h"
 
@@ -83,6 +84,7 @@ void FaultPlan::strike(Rule& rule) {
     case FaultKind::clock:
       return jump(node.machine(), what.amount.draw(draws), lasts);
     case FaultKind::pause:
+      expect_failover(number, lasts);
       for (NodeHost* each : struck(number, what, draws)) {
         if (io::sim::Process* process = each->process()) process->pause_until(world_->now() + lasts);
       }
@@ -93,6 +95,12 @@ void FaultPlan::strike(Rule& rule) {
     case FaultKind::delay:
       return delay(what, lasts, draws);
   }
+}
+
+void FaultPlan::expect_failover(std::size_t number, Duration lasts) {
+  // Everything heals at the end.
+  if (!targets_.watches.empty())
+    targets_.watches[number]->expect_failover(*targets_.nodes[number], std::min(lasts, end_ - world_->now()));
 }
 
 void FaultPlan::jump(io::sim::Machine& machine, std::int64_t ms, Duration lasts) {
@@ -125,6 +133,7 @@ void FaultPlan::cut_nodes(std::size_t number, const FaultRule& rule, Random& dra
   if (rule.kind == FaultKind::cut_nodes) others = {others[draws.below(others.size())]};
   const std::uint64_t direction = draws.below(3);
   const Duration lasts = Duration::from_us(rule.for_us.draw(draws));
+  if (rule.kind == FaultKind::isolate) expect_failover(number, lasts);
   for (NodeHost* other : others) part(targets_.nodes[number]->machine(), other->machine(), direction, lasts);
 }
 

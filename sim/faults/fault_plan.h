@@ -17,11 +17,14 @@
 
 namespace highwater::sim {
 
+class LeaderWatch;
+
 class FaultPlan {
  public:
   struct Targets {
     std::vector<NodeHost*> nodes;
-    std::vector<Workload*> workloads;  // of the nodes, in their order
+    std::vector<Workload*> workloads;   // of the nodes, in their order
+    std::vector<LeaderWatch*> watches;  // likewise; empty unless `failover` is checked
     std::vector<io::sim::Machine*> clients;
     std::vector<MortalClient*> mortals;
   };
@@ -50,6 +53,7 @@ class FaultPlan {
   void cut(NodeHost& node, const FaultRule& rule, Random& draws);
   void cut_nodes(std::size_t number, const FaultRule& rule, Random& draws);
   void delay(const FaultRule& rule, Duration lasts, Random& draws);
+  void expect_failover(std::size_t number, Duration lasts);
   void jump(io::sim::Machine& machine, std::int64_t ms, Duration lasts);
   // Two machines do not reach each other, in one direction or both.
   void part(io::sim::Machine& one, io::sim::Machine& other, std::uint64_t direction, Duration lasts);

@@ -94,6 +94,7 @@ class NodeProgram : public io::sim::Program {
       co_return;
     }
     host_->serving_ = true;
+    host_->node_ = node_.get();
     const std::string sentence = co_await node_->failed();
     logger.error("failed: {}", sentence);
     if (!stopping_) {

@@ -9,6 +9,10 @@
 #include "io/sim/machine.h"
 #include "machines/configs/broker_settings.h"
 
+namespace highwater::node {
+class Node;
+}
+
 namespace highwater::sim {
 
 enum class NodeRole : std::uint8_t { both, controller, broker };
@@ -47,6 +51,8 @@ class NodeHost {
   // Null while it is down.
   io::sim::Process* process();
   bool serving() const { return serving_; }
+  // Valid only while serving().
+  node::Node* node() const { return node_; }
   std::uint64_t starts() const { return starts_; }
 
   // Faults. Whatever dies stays down for `pause` and is then started again.
@@ -73,6 +79,7 @@ class NodeHost {
   Duration next_pause_ = Duration::from_ms(500);
   bool formatted_ = false;
   bool serving_ = false;
+  node::Node* node_ = nullptr;
   bool start_pending_ = false;
   Instant start_not_before_;
   std::uint64_t starts_ = 0;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 
+#include "checkers/leader_watch.h"
 #include "checkers/replicas.h"
 #include "checkers/stopped_node.h"
 #include "faults/fault_plan.h"
@@ -40,6 +41,7 @@ struct ClusterRun {
   bool spares_one = false;                       // min.insync.replicas are there without any one broker
   std::vector<io::sim::Machine*> clients;
   std::vector<std::unique_ptr<MortalClient>> mortals;
+  std::unique_ptr<LeaderWatch> leaders;
 };
 
 // The log of a node, with the world's time in front.
@@ -125,7 +127,9 @@ Run::Run(const Scenario& scenario, std::uint64_t seed, RunOptions options)
   for (std::int64_t i = 0; i < nodes; ++i) add_cluster(static_cast<std::uint64_t>(i));
   FaultPlan::Targets targets;
   for (auto& cluster : clusters_) {
+    cluster->leaders = std::make_unique<LeaderWatch>(world_, cluster->nodes, cluster->history);
     for (const auto& node : cluster->nodes) {
+      if (scenario.checks(Checker::failover)) targets.watches.push_back(cluster->leaders.get());
       targets.nodes.push_back(node.get());
       targets.workloads.push_back(&cluster->workload);
     }
@@ -228,9 +232,10 @@ void Run::draw_replication(ClusterRun& cluster, configs::ConfigMap& changes, Ran
   changes["min.insync.replicas"] = fmt::format("{}", in_sync_min);
   cluster.spares_one = in_sync_min < replication;
   const std::int64_t session_ms = draws.between(1'000, 9'000);
-  changes["broker.session.timeout.ms"] = fmt::format("{}", session_ms);
-  changes["broker.heartbeat.interval.ms"] = fmt::format("{}", session_ms / draws.between(3, 6));
-  changes["replica.lag.time.max.ms"] = fmt::format("{}", draws.between(1'000, 10'000));
+  // The scenario's own settings win.
+  changes.try_emplace("broker.session.timeout.ms", fmt::format("{}", session_ms));
+  changes.try_emplace("broker.heartbeat.interval.ms", fmt::format("{}", session_ms / draws.between(3, 6)));
+  changes.try_emplace("replica.lag.time.max.ms", fmt::format("{}", draws.between(1'000, 10'000)));
 }
 
 bool Run::add_node(ClusterRun& cluster, const NodePlace& place, const configs::ConfigMap& changes,
@@ -519,6 +524,8 @@ RunResult Run::execute() {
     NodeHost& victim = *clusters_[static_cast<std::size_t>(options_.only_kill)]->nodes[0];
     world_.at(Instant{end.nanoseconds / 2}, [&victim] { victim.kill(Duration::from_seconds(1)); });
   }
+  if (scenario_->checks(Checker::steady))
+    for (auto& cluster : clusters_) cluster->leaders->expect_no_change(end);
   world_.run_until(end);
   settle();
   return result();

@@ -16,8 +16,8 @@ constexpr std::array<std::string_view, fault_kind_count> fault_names = {
     "full_disk", "disk_error", "clock",   "pause", "read_error", "bit_rot", "client_kill",
     "dir_error", "cut_nodes",  "isolate", "delay", "bit_flip"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
-    "acked", "dense",  "order",  "duplicates", "refused",   "metadata",    "answered",
-    "files", "groups", "epochs", "replicas",   "survivors", "transactions"};
+    "acked",  "dense",  "order",    "duplicates", "refused",      "metadata", "answered", "files",
+    "groups", "epochs", "replicas", "survivors",  "transactions", "failover", "steady"};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;

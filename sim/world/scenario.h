@@ -68,8 +68,10 @@ enum class Checker : std::uint8_t {
   replicas,      // in a healed world all replicas of a partition come to hold the same bytes
   survivors,     // a broker dies for good: the others serve what it led, and take records without it
   transactions,  // all of a transaction or nothing, for committed readers; each one ends
+  failover,      // a paused or isolated node is replaced within a quarter of Kafka's timeouts
+  steady,        // no leader changes, and nobody is fenced or leaves an ISR
 };
-inline constexpr std::size_t checker_count = 13;
+inline constexpr std::size_t checker_count = 15;
 
 struct Scenario {
   std::string name;

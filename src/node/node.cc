@@ -26,6 +26,7 @@
 #include "node/directory_locks.h"
 #include "node/directory_watch.h"
 #include "node/listening.h"
+#include "node/liveness_settings.h"
 #include "node/node_log.h"
 #include "node/partition_alerts.h"
 #include "node/tiered_topics.h"
@@ -214,6 +215,7 @@ struct Node::Body {
   std::size_t first_away() const { return log_directories.size() - directories_away.size(); }
   io::Task<Result<void>> make_rooms();
   void make_quorum();
+  void publish_probe_results(const replica::ProbeResults& results);
   Result<void> serve_controllers();
   io::Task<Result<void>> listen();
   io::Task<Result<void>> start_broker();
@@ -336,12 +338,27 @@ void Node::Body::make_quorum() {
   options.joins_by_itself = settings.quorum.auto_join;
   options.controllers = controller_link(settings);
   options.controllers.security = security->controller();
+  options.liveness = liveness_options(settings);
+  options.liveness.broker_security = security->inter_broker();
+  options.liveness.on_probe_results = [this](const replica::ProbeResults& results) { publish_probe_results(results); };
   std::vector<engine::MetadataPublisher*> publishers;
   for (const auto& core_rooms : rooms) publishers.push_back(&core_rooms->publisher());
   if (rooms.empty()) publishers.push_back(&controller_publisher);
   quorum.emplace(
       cores, std::move(publishers), std::move(options),
       log.named("org.apache.kafka.raft.KafkaRaftClient", fmt::format("[RaftManager id={}] ", settings.node_id)));
+}
+
+void Node::Body::publish_probe_results(const replica::ProbeResults& results) {
+  for (engine::CoreIndex core = 0; core < rooms.size(); ++core) {
+    auto publish = [&host = rooms[core]->host(), results] { host.set_probe_results(results); };
+    // Core 0 is destroyed without a message, so nothing for it may be left in its mailbox.
+    if (core == 0) {
+      publish();
+    } else {
+      cores.post(core, std::move(publish));
+    }
+  }
 }
 
 // Before the quorum leads: who votes with this node, or follows it, must reach it for that.

@@ -40,6 +40,7 @@ import raised_quorum  # noqa: E402
 import rolling_takeover  # noqa: E402
 import share_queue  # noqa: E402
 import shared_group  # noqa: E402
+import silent_apache  # noqa: E402
 import takeover  # noqa: E402
 import tools  # noqa: E402
 import word_count  # noqa: E402
@@ -332,6 +333,7 @@ def run_alone(arguments, apache, folder):
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
         ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
+        ("a frozen broker of Apache", lambda own, log: silent_apache.run(arguments.binary, apache, own)),
         ("words", count_words),
         ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),
         ("lines", copy_lines),

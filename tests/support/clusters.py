@@ -7,6 +7,7 @@ import struct
 import subprocess
 import sys
 from dataclasses import dataclass
+from typing import Protocol
 
 from kafka_wire import Connection, string
 from servers import Apache, Process, Server, free_port
@@ -145,7 +146,11 @@ def placements_of(cluster: Cluster, topic: str, not_through: int | None = None) 
     return placements_on(node, topic)
 
 
-def placements_on(node: Node, topic: str) -> list[Placement]:
+class Listening(Protocol):
+    port: int
+
+
+def placements_on(node: Listening, topic: str) -> list[Placement]:
     with Connection(node.port) as connection:
         answer = connection.call(3, 4, struct.pack(">i", 1) + string(topic) + b"\0")
     answer.take("i")

@@ -66,7 +66,8 @@ class MonitoredCluster(Quorum):
 
     def configure(self, member, settings):
         super().configure(member, {"highwater.http.listeners": f"http://127.0.0.1:{self.http[member.number]}", "highwater.cores": "2",
-                                   "offsets.topic.num.partitions": "3", "min.insync.replicas": "2", "highwater.follower.silence.max.ms": "0"})
+                                   "offsets.topic.num.partitions": "3", "min.insync.replicas": "2", "highwater.follower.silence.max.ms": "0",
+                                   "highwater.node.silence.min.ms": "0"})
 
     def scrape(self, **options):
         return Scrape(*(self.http[member.number] for member in self.running()), **options)

@@ -12,9 +12,20 @@
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
 
+namespace highwater::liveness {
+struct Report;
+}
+
 namespace highwater::engine {
 
 class Notifier;
+
+// Receives the reports that other nodes send on their probe connections.
+class ReportListener {
+ public:
+  virtual ~ReportListener() = default;
+  virtual void on_report(liveness::Report report) = 0;
+};
 
 class BrokerConnections {
  public:
@@ -36,6 +47,10 @@ class BrokerConnections {
   Changes take_changes();
   bool has_changes() const { return !changed_.empty(); }
 
+  // Null while failure detection is off or has not started.
+  ReportListener* report_listener() const { return report_listener_; }
+  void set_report_listener(ReportListener* listener) { report_listener_ = listener; }
+
  private:
   // More than any cluster has brokers.
   static constexpr std::size_t reported_max = 10'000;
@@ -47,6 +62,7 @@ class BrokerConnections {
   void leave(NodeId broker);
 
   Notifier& notifier_;
+  ReportListener* report_listener_ = nullptr;
   std::map<NodeId, Connected> open_;
   std::map<NodeId, Duration> changed_;  // since take_changes(), with their setup times
   std::set<NodeId> reported_lost_;

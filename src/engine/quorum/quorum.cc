@@ -1,10 +1,12 @@
 #include "engine/quorum/quorum.h"
 
+#include <optional>
 #include <utility>
 
 #include "engine/controller/active_controller.h"
 #include "engine/controller/event_queue.h"
 #include "engine/controller/voter_changes.h"
+#include "engine/liveness/liveness_monitor.h"
 #include "engine/membership/controller_registration.h"
 #include "engine/membership/controller_router.h"
 #include "engine/quorum/quorum_metrics.h"
@@ -63,6 +65,7 @@ struct Quorum::Impl {
   io::Reactor& reactor;
   Logger log;
   RaftOptions options;
+  LivenessOptions liveness_options;
   bool given_up = false;
   io::Promise<std::string> failure_waiter;
 
@@ -82,12 +85,14 @@ struct Quorum::Impl {
   VoterChanges voters;
   ControllerRouter router;
   ControllerRegistration registration;
+  std::optional<LivenessMonitor> liveness;
 };
 
 Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger)
     : reactor(cores.reactor(0)),
       log(std::move(logger)),
       options(to_raft_options(config)),
+      liveness_options(std::move(config.liveness)),
       status([this] { on_failure(); }),
       metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms},
                    {.on_rolled_back = [this](Offset end) { replication.on_rolled_back(end); },
@@ -122,6 +127,12 @@ io::Task<Result<void>> Quorum::Impl::start() {
   const bool is_only_voter = driver.raft().is_only_voter();
   auto caught_up = replication.start();
   if (options.is_controller) driver.start_timer();
+  if (liveness_options.floor > Duration{}) {
+    liveness.emplace(
+        LivenessMonitor::Deps{reactor, options, images, link, driver, events, active_controller.broker_connections(),
+                              log.named("highwater.FailureDetector")},
+        liveness_options);
+  }
   if (given_up) give_up();
   auto outcome = co_await std::move(caught_up);
   if (outcome.has_value()) outcome = replayer.check_features();
@@ -140,6 +151,7 @@ void Quorum::Impl::give_up() {
 }
 
 io::Task<void> Quorum::Impl::stop() {
+  liveness.reset();
   if (driver.leads() && !driver.leads_alone() && status.running()) co_await driver.resign();
   status.begin_stop();
   leader.stop();
@@ -208,7 +220,8 @@ QuorumMetrics Quorum::metrics() const {
           .traffic = impl_->link.raft_traffic(),
           .commit_latency = impl_->leader.commit_latency(),
           .event_queue_time = impl_->events.queue_time(),
-          .event_processing_time = impl_->events.processing_time()};
+          .event_processing_time = impl_->events.processing_time(),
+          .liveness = impl_->liveness.has_value() ? impl_->liveness->metrics() : LivenessMetrics{}};
 }
 
 io::Future<std::string> Quorum::wait_fenced() {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/liveness/liveness_options.h"
 #include "engine/raft/controller_link.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/log.h"
@@ -51,6 +52,7 @@ struct QuorumOptions {
   bool joins_by_itself = false;  // controller.quorum.auto.join.enable
   // The other controllers in the configuration. The log may name more.
   ControllerLinkOptions controllers;
+  LivenessOptions liveness;
   Instant (*precise_clock)() = nullptr;  // for metrics only
 };
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "engine/liveness/liveness_options.h"
 #include "engine/raft/controller_link.h"
 #include "foundation/metrics/histogram.h"
 
@@ -25,6 +26,7 @@ struct QuorumMetrics {
   metrics::Histogram commit_latency;
   metrics::Histogram event_queue_time;
   metrics::Histogram event_processing_time;
+  LivenessMetrics liveness;
 };
 
 }  // namespace highwater::engine

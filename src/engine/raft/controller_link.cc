@@ -46,6 +46,24 @@ std::vector<KnownController> ControllerLink::known() const {
   return all;
 }
 
+std::vector<KnownController> ControllerLink::known_without(const KnownController& excluded) const {
+  std::vector<KnownController> others = known();
+  std::erase_if(
+      others, [&](const KnownController& each) { return each.id == excluded.id || each.address == excluded.address; });
+  return others;
+}
+
+std::optional<KnownController> ControllerLink::leader() const {
+  if (!leader_address_.has_value()) return std::nullopt;
+  return KnownController{leader_, *leader_address_};
+}
+
+void ControllerLink::avoid(KnownController silent) {
+  const std::shared_ptr<link::Channel>& fetching = channel_for(Traffic::fetch);
+  if (fetching != nullptr && fetching->address() == silent.address && !known_without(silent).empty()) fetching->close();
+  avoided_ = std::move(silent);
+}
+
 void ControllerLink::set_leader(NodeId leader, std::optional<io::Address> address) {
   if (leader != no_node && !address.has_value()) {
     const std::vector<KnownController> all = known();
@@ -82,8 +100,15 @@ io::Task<std::shared_ptr<link::Channel>> ControllerLink::open(Traffic traffic, i
 }
 
 io::Task<std::shared_ptr<link::Channel>> ControllerLink::fetch_channel() {
+  std::vector<KnownController> alternatives;
+  if (avoided_.has_value()) alternatives = known_without(*avoided_);
   if (leader_address_.has_value()) {
     const io::Address address = *leader_address_;
+    if (avoids(leader_) && !alternatives.empty()) {
+      // If it still leads after some seconds, the other voters hear it, and it is tried again.
+      note_unreachable(address);
+      if (!logged_unreachable_) co_return nullptr;
+    }
     auto channel = co_await open(Traffic::fetch, address);
     if (channel == nullptr) {
       note_unreachable(address);
@@ -92,7 +117,7 @@ io::Task<std::shared_ptr<link::Channel>> ControllerLink::fetch_channel() {
     }
     co_return channel;
   }
-  const std::vector<KnownController> all = known();
+  const std::vector<KnownController> all = alternatives.empty() ? known() : alternatives;
   if (all.empty()) co_return nullptr;
   io::Address next = all[next_++ % all.size()].address;
   co_return co_await open(Traffic::fetch, std::move(next));
@@ -113,12 +138,14 @@ void ControllerLink::note_unreachable(const io::Address& leader) {
 }
 
 io::Task<std::shared_ptr<link::Channel>> ControllerLink::leader_channel(Traffic traffic) {
-  if (!leader_address_.has_value()) co_return nullptr;
+  // Behind a cut in one direction, a heartbeat would still arrive and unfence a broker that can hear nobody.
+  if (!leader_address_.has_value() || avoids(leader_)) co_return nullptr;
   co_return co_await open(traffic, *leader_address_);
 }
 
-void ControllerLink::close_fetch_channel() {
-  if (channel_for(Traffic::fetch) != nullptr) channel_for(Traffic::fetch)->close();
+void ControllerLink::close_channels() {
+  for (const auto& channel : channels_)
+    if (channel != nullptr) channel->close();
 }
 
 std::string ControllerLink::addresses() const {
@@ -130,8 +157,7 @@ std::string ControllerLink::addresses() const {
 
 void ControllerLink::close() {
   closed_ = true;
-  for (const auto& channel : channels_)
-    if (channel != nullptr) channel->close();
+  close_channels();
 }
 
 }  // namespace highwater::engine

@@ -60,6 +60,13 @@ class ControllerLink {
 
   // `leader` is no_node if unknown. Without an address, the leader is looked up among the known controllers.
   void set_leader(NodeId leader, std::optional<io::Address> address);
+  // Empty unless the leader and its address are known.
+  std::optional<KnownController> leader() const;
+  // Holds back requests to a silent controller, where each would hang until its timeout. If another controller is
+  // known, the fetch in flight fails and the next ones go there, for some seconds.
+  void avoid(KnownController silent);
+  void avoid_none() { avoided_.reset(); }
+  bool avoids(NodeId controller) const { return avoided_.has_value() && avoided_->id == controller; }
   // Sets the current voters, which are tried in addition to the configured controllers.
   void set_voters(std::vector<KnownController> voters) { voters_ = std::move(voters); }
   // The addresses of all known controllers, for messages.
@@ -69,8 +76,8 @@ class ControllerLink {
   io::Task<std::shared_ptr<link::Channel>> leader_channel(Traffic traffic);
   // Connects to the leader or, if it is unknown, to the next known controller. Returns null on failure.
   io::Task<std::shared_ptr<link::Channel>> fetch_channel();
-  // Fails the fetch that is in flight.
-  void close_fetch_channel();
+  // Fails all requests that are in flight.
+  void close_channels();
 
   // Closes all connections and opens no new ones.
   void close();
@@ -97,6 +104,7 @@ class ControllerLink {
 
   Duration timeout_for(Traffic traffic) const;
   std::vector<KnownController> known() const;
+  std::vector<KnownController> known_without(const KnownController& excluded) const;
   void note_unreachable(const io::Address& leader);
   io::Task<std::shared_ptr<link::Channel>> open(Traffic traffic, io::Address address);
   std::shared_ptr<link::Channel>& channel_for(Traffic traffic) { return channels_[static_cast<std::size_t>(traffic)]; }
@@ -107,6 +115,7 @@ class ControllerLink {
   std::vector<KnownController> voters_;
   NodeId leader_ = no_node;
   std::optional<io::Address> leader_address_;
+  std::optional<KnownController> avoided_;
   // Other voters may keep naming an unreachable leader. It is logged only once.
   std::optional<io::Address> logged_leader_;
   std::optional<io::Address> unreachable_;

@@ -101,7 +101,9 @@ void RaftDriver::update_timer() {
 }
 
 void RaftDriver::lose_leader(raft::Raft::Loss loss) {
-  if (loss == raft::Raft::Loss::hang_up && raft_->leader_in_reach() != no_node) disconnected_leader_ = raft_->leader();
+  // The connection to a silent leader was closed by this node, which says nothing about the leader's process.
+  const bool has_disconnected = loss == raft::Raft::Loss::hang_up && !link_.avoids(raft_->leader());
+  if (has_disconnected && raft_->leader_in_reach() != no_node) disconnected_leader_ = raft_->leader();
   raft_->lose_leader(loss, reactor_.now());
   link_.set_leader(no_node, std::nullopt);
   advance();
@@ -139,7 +141,7 @@ io::Task<void> RaftDriver::process_output() {
     if (output.to_append.has_value()) {
       won_epoch_ = std::move(output.to_append);
       link_.set_leader(no_node, std::nullopt);
-      link_.close_fetch_channel();
+      link_.close_channels();
       role_changed_.notify();
     }
     const bool is_done =

@@ -197,6 +197,7 @@ io::Task<Result<void>> RaftFollower::handle_response(const messages::FetchRespon
   // Only now is it certain that the response came from a leader.
   if (std::exchange(logged_unreachable_, false)) log_.info("A controller answers again");
   driver_.take_disconnected_leader();
+  link_.avoid_none();
   leader_high_watermark_ = part->high_watermark;
   if (part->records.has_value() && !part->records->empty()) {
     auto appended = append(part->records->view());

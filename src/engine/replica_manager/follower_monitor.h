@@ -18,6 +18,7 @@ class FollowerMonitor {
 
   void on_fetch(NodeId broker);
   void on_answer(NodeId broker);
+  void set_probe_results(const replica::ProbeResults& results) { pulse_.set_probe_results(results); }
 
  private:
   io::Task<void> check_liveness();

@@ -253,6 +253,10 @@ void ReplicaManager::set_brokers(replica::Brokers brokers) { impl_->brokers = st
 
 void ReplicaManager::set_following_listener(FollowingListener* listener) { impl_->following = listener; }
 
+void ReplicaManager::set_probe_results(const replica::ProbeResults& results) {
+  impl_->followers.set_probe_results(results);
+}
+
 quota::ReplicationThrottle& ReplicaManager::leader_throttle() { return impl_->reads.leader_throttle(); }
 quota::ReplicationThrottle& ReplicaManager::follower_throttle() { return impl_->follower_throttle; }
 quota::ReplicationThrottle& ReplicaManager::move_throttle() { return impl_->mover.throttle(); }

@@ -22,6 +22,7 @@
 #include "io/task.h"
 #include "machines/configs/topic_settings.h"
 #include "machines/quota/replication_throttle.h"
+#include "machines/replica/pulse.h"
 
 namespace highwater::engine {
 
@@ -146,6 +147,7 @@ class ReplicaManager {
   void on_in_sync_answer(const TopicPartition& partition, Epoch asked_in, const replica::InSyncAnswer& answer);
   // Sets the brokers that may join an ISR. Call before the assignments of the same metadata image.
   void set_brokers(replica::Brokers brokers);
+  void set_probe_results(const replica::ProbeResults& results);
   // Limits the bytes that this core sends to out-of-sync followers (KIP-73).
   quota::ReplicationThrottle& leader_throttle();
   // Limits the bytes that its own out-of-sync replicas fetch.

@@ -15,8 +15,8 @@ constexpr ConfigKey own_rows[] = {
      "Reactors, one per core; 0 takes one on one or two CPUs, else half of them, at most 4."},
     {"highwater.follower.silence.max.ms", int32, "500", "0..", medium, read_only, built,
      "How long a follower that has its answer may take to ask again before it counts as frozen or dead. One that holds "
-     "up acks=all is then taken out of the in-sync set, as long as that leaves two replicas and min.insync.replicas. 0 "
-     "leaves it to replica.lag.time.max.ms."},
+     "up acks=all is then taken out of the in-sync set, as long as that leaves two replicas and min.insync.replicas. "
+     "A follower that still responds to probes gets 16 times as long. 0 leaves it to replica.lag.time.max.ms."},
     {"highwater.http.allow.anonymous", boolean, "false", "", medium, read_only, built,
      "Serves /metrics without a token although the node uses TLS, SASL or ACLs. Metrics name all topics and groups."},
     {"highwater.http.allowed.hosts", list, "", "", low, read_only, built,
@@ -38,9 +38,13 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,
      "Minimum time that a broker has to reconnect before it is fenced, once all its connections to the controller "
      "have closed. It gets longer if its handshakes were slow or other brokers disconnect too. "
-     "broker.session.timeout.ms is the maximum, and applies if a broker is only silent or all brokers disconnect."},
+     "broker.session.timeout.ms is the maximum, and applies if all brokers disconnect."},
     {"highwater.max.decompressed.batch.bytes", int64, "2147483648", "1..", medium, read_only, built,
      "Largest size to which one compressed batch may unfold."},
+    {"highwater.node.silence.min.ms", int32, "-1", "-1..", medium, read_only, built,
+     "Shortest silence after which a frozen or unreachable Highwater node is replaced as broker or controller, if "
+     "several nodes agree. It grows up to eightfold with measured delays. 0 leaves such nodes to Kafka's timeouts. -1 "
+     "is 1000, or more if broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is above its default."},
     {"highwater.recovery.bytes", int64, "268435456", "1048576..", medium, read_only, built,
      "Bytes that the logs of a node take until their recovery points are written down, however soon that is: what lies "
      "behind them is written and synced again after a crash."},

@@ -102,6 +102,10 @@ class Controller {
   void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time = {});
   // A sign of life that is no heartbeat, such as a fetch of the metadata log.
   void on_contact(NodeId broker);
+  // Fences a broker that several nodes find silent, and ends its session. No records if it is fenced or has restarted.
+  // Returns nothing if that would cause an unclean election, which waits for the end of the session.
+  std::optional<metadata::Records> fence_silent(NodeId broker, BrokerEpoch epoch);
+  bool fencing_is_long(NodeId broker) const;
   // What is due by itself: fences one broker, or elects leaders. Call again while records come. They are divisible.
   metadata::Records tick(Instant now);
   bool tick_is_long(Instant now) const;  // for a turn of the loop (rule L1)

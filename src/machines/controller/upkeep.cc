@@ -21,6 +21,24 @@ void Controller::on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant no
 
 void Controller::on_contact(NodeId broker) { heartbeats_.see(broker); }
 
+std::optional<metadata::Records> Controller::fence_silent(NodeId broker, BrokerEpoch epoch) {
+  metadata::Records records;
+  const metadata::BrokerImage* registered = image_->find_broker(broker);
+  if (registered == nullptr || registered->epoch != epoch || registered->fenced) return records;
+  for (const TopicPartition& where : index_.in_isr(broker)) {
+    const metadata::TopicImage& topic = *image_->find_topic(where.topic_id);
+    const metadata::PartitionImage& partition = *topic.find_partition(where.index);
+    const bool is_last_in_sync = partition.isr.size() == 1 && partition.replicas.size() > 1;
+    if (is_last_in_sync && rules_for(topic, partition).election == ElectionRule::unclean) return std::nullopt;
+  }
+  heartbeats_.end_session(broker);
+  heartbeats_.note(broker, BrokerHeartbeats::Fencing::fenced, no_offset);
+  fence(broker, records);
+  return records;
+}
+
+bool Controller::fencing_is_long(NodeId broker) const { return index_.in_isr(broker).size() > few_partitions; }
+
 void Controller::schedule_upkeep(Instant now) {
   next_balance_ = settings_.balance_interval.has_value() ? now + *settings_.balance_interval : Instant::never();
   next_rescue_ = now + settings_.rescue_interval;
@@ -31,7 +49,7 @@ Instant Controller::next_deadline() const {
 }
 
 bool Controller::tick_is_long(Instant now) const {
-  if (const auto expired = heartbeats_.find_expired(now)) return index_.in_isr(*expired).size() > few_partitions;
+  if (const auto expired = heartbeats_.find_expired(now)) return fencing_is_long(*expired);
   if (next_balance_ <= now && index_.imbalanced().size() > few_partitions) return true;
   return next_rescue_ <= now && index_.leaderless().size() > few_partitions;
 }

@@ -243,6 +243,40 @@ TEST_CASE("whoever allows unclean elections for a topic gets one at once") {
   CHECK(world.controller.next_deadline() > world.now);
 }
 
+TEST_CASE("a silent broker is fenced once, and may return or restart at once") {
+  Cluster world;
+  world.create("t", 1, 3);
+  const NodeId silent = world.leader() == 2 ? 2 : 3;
+  const BrokerEpoch epoch = world.image->find_broker(silent)->epoch;
+  const auto fence = [&](BrokerEpoch of) {
+    const metadata::Records records = world.controller.fence_silent(silent, of).value_or(metadata::Records{});
+    world.apply(records);
+    return !records.empty();
+  };
+  CHECK_FALSE(fence(epoch + 1));
+  CHECK(fence(epoch));
+  CHECK(world.is_fenced(silent));
+  CHECK(world.leader() != silent);
+  CHECK(world.partition("t").isr.size() == 2);
+  CHECK_FALSE(fence(epoch));
+  CHECK_FALSE(world.beat(silent, World::Wish::serve).is_fenced);
+  CHECK(fence(epoch));
+  world.join(silent, 2);
+}
+
+TEST_CASE("silence alone causes no unclean election") {
+  Cluster world;
+  world.create("t", 1, 2);
+  const auto replicas = world.partition("t").replicas;
+  world.configure("t", "unclean.leader.election.enable", "true");
+  world.beat(replicas[1], World::Wish::stay_fenced);
+  world.beat(replicas[1], World::Wish::serve);
+  const BrokerEpoch epoch = world.image->find_broker(replicas[0])->epoch;
+  CHECK_FALSE(world.controller.fence_silent(replicas[0], epoch).has_value());
+  world.configure("t", "unclean.leader.election.enable", "false");
+  CHECK(world.controller.fence_silent(replicas[0], epoch).has_value());
+}
+
 TEST_CASE("3,000 partitions of a dead broker get new leaders in one decision that the loop does not make") {
   Cluster world;
   world.create("small", 3, 3);

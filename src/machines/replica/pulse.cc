@@ -9,6 +9,8 @@ namespace {
 // Silence that ended sooner than so many times the limit was a pause. A broker that pauses gets more time, and never
 // more than that, until it was on time for a while: who freezes for longer is always noticed.
 constexpr std::int64_t pause_factor = 4;
+// For a broker that runs but does not fetch, as when its disk hangs.
+constexpr std::int64_t responding_factor = 16;
 constexpr Duration patience_lasts = Duration::from_seconds(60);
 
 }  // namespace
@@ -34,6 +36,13 @@ void Pulse::on_answer(NodeId id, Instant now) {
   broker->second.answered_at = now;
 }
 
+bool Pulse::is_overdue(NodeId id, const Broker& broker, Instant now) const {
+  const Duration silence = now - broker.answered_at;
+  const auto probed = probe_results_.find(id);
+  if (probed == probe_results_.end()) return silence > broker.silence_max;
+  return probed->second == ProbeResult::responds && silence > silence_max_ * responding_factor;
+}
+
 std::vector<NodeId> Pulse::tick(Instant now) {
   const Duration late = last_tick_ == Instant() ? Duration() : now - last_tick_ - beat;
   last_tick_ = now;
@@ -41,7 +50,7 @@ std::vector<NodeId> Pulse::tick(Instant now) {
   if (silence_max_ <= Duration()) return silent;
   for (auto& [id, broker] : brokers_) {
     if (late > beat) broker.answered_at = std::min(broker.answered_at + late, now);
-    if (broker.silent || broker.unanswered > 0 || now - broker.answered_at <= broker.silence_max) continue;
+    if (broker.silent || broker.unanswered > 0 || !is_overdue(id, broker, now)) continue;
     broker.silent = true;
     silent.push_back(id);
   }

@@ -7,13 +7,22 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
 
 namespace highwater::replica {
+
+// What this node's probes say of another broker. One without a result does not respond, or is not probed.
+enum class ProbeResult : std::uint8_t {
+  responds,     // so it is slow, as with a slow disk or a long transfer, and gets more time
+  unsupported,  // as on Apache Kafka; Kafka's timeouts apply
+};
+using ProbeResults = std::map<NodeId, ProbeResult>;
 
 class Pulse {
  public:
@@ -26,6 +35,7 @@ class Pulse {
   void on_fetch(NodeId broker, Instant now);
   // One of its fetches was answered.
   void on_answer(NodeId broker, Instant now);
+  void set_probe_results(ProbeResults results) { probe_results_ = std::move(results); }
   // Those that have fallen silent since the last call, by number.
   std::vector<NodeId> tick(Instant now);
 
@@ -40,7 +50,10 @@ class Pulse {
     Instant last_false_alarm;
   };
 
+  bool is_overdue(NodeId id, const Broker& broker, Instant now) const;
+
   Duration silence_max_;
+  ProbeResults probe_results_;
   Instant last_tick_;
   std::map<NodeId, Broker> brokers_;
 };

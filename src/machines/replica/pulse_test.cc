@@ -75,6 +75,27 @@ TEST_CASE("who is slow time and again has four times the limit at most") {
   CHECK(pulse.is_silent(2));
 }
 
+TEST_CASE("a broker that responds to probes has sixteen times the limit, and no more once it stops") {
+  Pulse pulse(Duration::from_ms(500));
+  pulse.set_probe_results({{2, ProbeResult::responds}});
+  pulse.on_fetch(2, at(50));
+  pulse.on_answer(2, at(50));
+  CHECK(silent_from(pulse, 50, 10'000) == 8'100);
+  pulse.on_fetch(2, at(8'100));
+  pulse.on_answer(2, at(8'100));
+  CHECK(silent_from(pulse, 8'150, 9'000) == -1);
+  pulse.set_probe_results({});
+  CHECK(silent_from(pulse, 9'050, 10'000) == 9'050);
+}
+
+TEST_CASE("a broker that does not support probes keeps Kafka's timeouts") {
+  Pulse pulse(Duration::from_ms(500));
+  pulse.set_probe_results({{2, ProbeResult::unsupported}});
+  pulse.on_fetch(2, at(50));
+  pulse.on_answer(2, at(50));
+  CHECK(silent_from(pulse, 50, 100'000) == -1);
+}
+
 TEST_CASE("without a limit nobody is ever silent") {
   Pulse pulse(Duration::from_ms(0));
   pulse.on_fetch(2, at(50));

@@ -1,10 +1,31 @@
 #include <algorithm>
+#include <string>
 
 #include "node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 
+namespace {
+
+void write_liveness_metrics(const engine::LivenessMetrics& liveness, Report& out) {
+  for (const engine::LivenessMetrics::Peer& peer : liveness.peers) {
+    const std::string node = std::to_string(peer.node);
+    const metrics::Labels labels = {{"peer", node}, {"role", peer.is_controller ? "controller" : "broker"}};
+    out.gauge("highwater_peer_silent", "1 while this node finds the peer silent.").add(labels, peer.is_silent ? 1 : 0);
+    out.gauge("highwater_peer_silence_limit_seconds", "Time without a response after which the peer is silent.")
+        .add(labels, static_cast<double>(peer.limit.us()) / 1e6);
+    out.gauge("highwater_peer_round_trip_seconds", "Smoothed round trip time of probes.")
+        .add(labels, static_cast<double>(peer.round_trip.us()) / 1e6);
+  }
+  out.counter("highwater_peer_silences_total", "Times that this node found a peer silent.").add(liveness.silences);
+  out.counter("highwater_silent_brokers_fenced_total", "Brokers that this controller fenced for their silence.")
+      .add(liveness.fenced_brokers);
+}
+
+}  // namespace
+
 void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out) {
+  write_liveness_metrics(quorum.liveness, out);
   const std::string raft = out.name("kafka_server_raftmetrics_", "kafka_server_raft_metrics_");
   out.gauge(raft + "current_state", "The node's role in the metadata quorum.")
       .add({{"current_state", quorum.state}}, 1);

@@ -2,6 +2,9 @@
 // v3 software name and version (KIP-511), features (KIP-584) · v4 supported features from level 0 on
 #include <algorithm>
 
+#include "machines/configs/broker_settings.h"
+#include "machines/configs/values.h"
+#include "machines/liveness/report.h"
 #include "machines/metadata/unstable_features.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"
@@ -67,6 +70,19 @@ void add_features(const RequestContext& context, ApiVersionsResponse& response) 
   response.finalized_features_epoch = at_controller ? context.image->features_offset() : context.image->offset();
 }
 
+// On a probe connection of another node, where ApiVersions is also the probe itself (docs/decisions/0011).
+void serve_probe(RequestContext& context, ApiVersionsResponse& response) {
+  // A throttled probe would look like silence.
+  if (context.peer.quotas &&
+      context.allows(Operation::cluster_action, Resource::cluster, cluster_resource, Audit::quiet))
+    context.exempt_from_request_quota();
+  if (configs::ConfigReader(configs::Scope::broker, context.doors.settings->text).integer(liveness::floor_key) == 0)
+    return;
+  auto& feature = response.finalized_features.emplace_back();
+  feature.name = liveness::probe_feature;
+  feature.min_version_level = feature.max_version_level = 1;
+}
+
 }  // namespace
 
 io::Task<ApiVersionsResponse> api_versions(const ApiVersionsRequest& request, RequestContext& context) {
@@ -83,6 +99,7 @@ io::Task<ApiVersionsResponse> api_versions(const ApiVersionsRequest& request, Re
   }
   response.api_keys = served(*context.doors.settings, context.peer.listener->kind);
   add_features(context, response);
+  if (context.client_id() == liveness::probe_client_id) serve_probe(context, response);
   co_return response;
 }
 

@@ -1,0 +1,95 @@
+"""The time from freezing or isolating a partition's leader until another broker acknowledges a write with acks=all. Three combined
+nodes of Highwater and three of Apache Kafka run side by side with their defaults, behind the same relays. Run by failover.py."""
+
+import os
+import signal
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
+
+from cut_network import CuttableQuorum  # noqa: E402
+from leader_changes import create_led_by, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
+from servers import Apache  # noqa: E402
+
+OUTAGE_SECONDS = 3  # at least; a shorter one counts as a pause and raises Highwater's limit
+RATIO_MAX = 1 / 4
+Fault = Callable[[CuttableQuorum, int], Callable[[], None]]
+
+
+def freeze(quorum: CuttableQuorum, number: int) -> Callable[[], None]:
+    process = quorum.members[number].process
+    if process is None:
+        raise RuntimeError(f"node {number} does not run")
+    process.send(signal.SIGSTOP)
+    return lambda: process.send(signal.SIGCONT)
+
+
+def isolate(quorum: CuttableQuorum, number: int) -> Callable[[], None]:
+    quorum.isolate(number)
+    return quorum.heal
+
+
+# The fault, and whether the leader is also the active controller.
+KINDS: dict[str, tuple[Fault, bool]] = {
+    "a leader freezes": (freeze, False),
+    "a leader is isolated": (isolate, False),
+    "a leader and controller freezes": (freeze, True),
+    "a leader and controller is isolated": (isolate, True),
+}
+
+
+def time_to_new_leader(quorum: CuttableQuorum, topic: str, kind: str) -> float:
+    fault, is_controller = KINDS[kind]
+    controller = quorum.leader()
+    victim = controller if is_controller else quorum.others(controller)[0]
+    create_led_by(quorum, topic, victim)
+    time.sleep(1)
+    if leader_on(quorum.members[victim], topic) != victim or quorum.leader() != controller:
+        raise RuntimeError(f"a leader changed before the fault: {kind}")
+    start = time.monotonic()
+    heal = fault(quorum, victim)
+    wait_for_new_leader(quorum, topic, victim)
+    seconds = time.monotonic() - start
+    time.sleep(max(0.0, OUTAGE_SECONDS - seconds))
+    heal()
+    wait_in_sync(quorum, topic)
+    return seconds
+
+
+def measure_side(quorum: CuttableQuorum, faults: int) -> dict[str, list[float]]:
+    return {kind: [time_to_new_leader(quorum, f"topic-{index}-{turn}", kind) for turn in range(faults)] for index, kind in enumerate(KINDS)}
+
+
+def report(times: dict[str, dict[str, list[float]]]) -> list[str]:
+    missed = []
+    for kind in KINDS:
+        print(f"{kind}; seconds until a new leader takes a write:")
+        for name, side in times.items():
+            print(f"  {name:10} median {statistics.median(side[kind]):6.2f}   longest {max(side[kind]):6.2f}   of {len(side[kind])} times")
+        if "apache" in times:
+            ratio = statistics.median(times["highwater"][kind]) / statistics.median(times["apache"][kind])
+            print(f"  {'held  ' if ratio <= RATIO_MAX else 'MISSED'} median: {ratio:.3f} of Apache's, <= {RATIO_MAX}")
+            if ratio > RATIO_MAX:
+                missed.append(kind)
+    return missed
+
+
+def measure_silent_leaders(binary: str, jars: str, faults: int = 5, apache_faults: int = 2) -> list[str]:
+    """Prints the figures and returns the gates that were missed."""
+    print("\nsilent leaders: three combined nodes")
+    counts = {name: count for name, count in (("apache", min(faults, apache_faults)), ("highwater", faults)) if count > 0}
+    apache = Apache(jars, ".") if "apache" in counts else None
+    with tempfile.TemporaryDirectory(prefix="highwater-silent-") as folder, ThreadPoolExecutor() as pool, ExitStack() as stack:
+        quorums = {}
+        for name in counts:
+            kinds = dict.fromkeys((1, 2, 3), name)
+            quorums[name] = CuttableQuorum(os.path.join(folder, name), binary, apache, kinds, settings={"min.insync.replicas": "2"})
+            stack.enter_context(quorums[name]).start()
+        running = {name: pool.submit(measure_side, quorums[name], count) for name, count in counts.items()}
+        return report({name: future.result() for name, future in running.items()})

@@ -1,0 +1,57 @@
+// Detects frozen and unreachable nodes long before Kafka's timeouts do (docs/decisions/0011). Runs the probes of this
+// node and, on the active controller, the fencing. It only starts fencing and elections earlier, so no guarantee
+// depends on its being right. Used on core 0.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "engine/controller/broker_connections.h"
+#include "engine/liveness/broker_watch.h"
+#include "engine/liveness/controller_watch.h"
+#include "engine/liveness/silence_fencer.h"
+
+namespace highwater::engine {
+
+class ImageDistributor;
+struct RaftOptions;
+
+class LivenessMonitor final : public ReportListener {
+ public:
+  struct Deps {
+    io::Reactor& reactor;
+    const RaftOptions& node;
+    const ImageDistributor& images;
+    ControllerLink& link;
+    const RaftDriver& driver;
+    ControllerEventQueue& events;
+    BrokerConnections& connections;
+    Logger log;
+  };
+  // Starts at once. Requires a positive floor and an initialized driver.
+  LivenessMonitor(Deps deps, LivenessOptions options);
+  ~LivenessMonitor() override;
+  LivenessMonitor(const LivenessMonitor&) = delete;
+  LivenessMonitor& operator=(const LivenessMonitor&) = delete;
+
+  void on_report(liveness::Report report) override;
+  LivenessMetrics metrics() const;
+
+ private:
+  io::Task<void> run();
+  void follow_metadata();
+  void follow_role();
+
+  Deps deps_;
+  LivenessOptions options_;
+  Offset image_offset_ = no_offset;
+  BrokerEpoch broker_epoch_ = -1;
+  Epoch led_epoch_ = no_epoch;
+  std::uint64_t fenced_count_ = 0;
+  BrokerWatch brokers_;
+  ControllerWatch controller_;
+  std::optional<SilenceFencer> fencer_;  // while this node leads the quorum
+  io::TaskGroup task_;                   // last, so that the coroutine is destroyed before the members it uses
+};
+
+}  // namespace highwater::engine

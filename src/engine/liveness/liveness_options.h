@@ -1,0 +1,37 @@
+// The settings of failure detection, and what it measures.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "foundation/base/ids.h"
+#include "foundation/base/time.h"
+#include "link/security.h"
+#include "machines/replica/pulse.h"
+
+namespace highwater::engine {
+
+struct LivenessOptions {
+  Duration floor;               // highwater.node.silence.min.ms; zero turns detection off
+  std::string broker_listener;  // the inter-broker listener; empty on a node that is no broker
+  link::Security broker_security = {};
+  // Called on core 0 when the results of a broker's probes have changed.
+  std::function<void(const replica::ProbeResults&)> on_probe_results = {};
+};
+
+struct LivenessMetrics {
+  struct Peer {
+    NodeId node = no_node;
+    bool is_controller = false;  // probed as the active controller
+    bool is_silent = false;
+    Duration limit;
+    Duration round_trip;
+  };
+  std::vector<Peer> peers;
+  std::uint64_t silences = 0;        // times that this node found a peer silent
+  std::uint64_t fenced_brokers = 0;  // by this node as the active controller, for their silence
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,41 @@
+// Collects the reports of brokers during one term of the active controller, and fences the brokers that
+// machines/liveness finds silent. Used on core 0.
+#pragma once
+
+#include <cstdint>
+#include <set>
+
+#include "foundation/base/log.h"
+#include "io/reactor.h"
+#include "machines/liveness/silence_agreement.h"
+#include "machines/metadata/image.h"
+
+namespace highwater::engine {
+
+class ControllerEventQueue;
+
+class SilenceFencer {
+ public:
+  struct Deps {
+    io::Reactor& reactor;
+    ControllerEventQueue& events;
+    std::uint64_t& fenced_count;
+    Logger log;
+  };
+  SilenceFencer(Deps deps, NodeId self, Duration floor);
+
+  void set_brokers(const metadata::MetadataImage& image);
+  liveness::SilenceAgreement& agreement() { return agreement_; }
+  void tick();
+
+ private:
+  io::Task<void> fence(liveness::SilenceAgreement::Verdict verdict);
+
+  Deps deps_;
+  Duration floor_;
+  liveness::SilenceAgreement agreement_;
+  std::set<NodeId> in_progress_;
+  io::TaskGroup tasks_;  // last, so that the coroutines are destroyed before the members they use
+};
+
+}  // namespace highwater::engine

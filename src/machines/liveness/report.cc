@@ -1,0 +1,56 @@
+#include "machines/liveness/report.h"
+
+#include <algorithm>
+#include <span>
+
+#include "foundation/wire/reader.h"
+
+namespace highwater::liveness {
+
+namespace {
+
+constexpr std::uint32_t silent_brokers_tag = 0x4857;  // "HW"; Kafka numbers its tags from 0
+constexpr std::size_t broker_bytes = sizeof(std::int32_t) + sizeof(std::int64_t);
+constexpr std::size_t unused_bytes = sizeof(std::int64_t) + 2;  // CurrentMetadataOffset, WantFence, WantShutDown
+
+void write_broker(wire::Writer& writer, const BrokerId& broker) {
+  writer.i32(broker.node);
+  writer.i64(broker.epoch);
+}
+
+BrokerId read_broker(wire::Reader& reader) {
+  const NodeId node = reader.i32();
+  return {node, reader.i64()};
+}
+
+}  // namespace
+
+void encode_report(wire::Writer& writer, const Report& report) {
+  write_broker(writer, report.sender);
+  for (std::size_t i = 0; i < unused_bytes; ++i) writer.u8(0);
+  const auto silent = std::span(report.silent).first(std::min(report.silent.size(), reported_brokers_max));
+  writer.uvarint(1);
+  writer.uvarint(silent_brokers_tag);
+  writer.uvarint(static_cast<std::uint32_t>(silent.size() * broker_bytes));
+  for (const BrokerId& broker : silent) write_broker(writer, broker);
+}
+
+std::optional<Report> decode_report(ByteView body) {
+  wire::Reader reader(body);
+  Report report{read_broker(reader), {}};
+  reader.skip(unused_bytes);
+  bool has_list = false;
+  wire::TagCursor tags(reader);
+  while (tags.next()) {
+    if (tags.tag() != silent_brokers_tag) continue;
+    wire::Reader& field = tags.field();
+    if (field.remaining() % broker_bytes != 0 || field.remaining() > reported_brokers_max * broker_bytes)
+      return std::nullopt;
+    while (field.remaining() > 0) report.silent.push_back(read_broker(field));
+    has_list = true;
+  }
+  if (!reader.ok() || !has_list) return std::nullopt;
+  return report;
+}
+
+}  // namespace highwater::liveness

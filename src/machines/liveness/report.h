@@ -1,0 +1,44 @@
+// What the probes between Highwater nodes carry; docs/formats/wire.md has the bytes. A probe connection is known by its
+// client id. Only on such a connection does ApiVersions list the feature, and only a node that lists it gets probes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "foundation/base/ids.h"
+#include "foundation/wire/writer.h"
+
+namespace highwater::liveness {
+
+inline constexpr std::string_view probe_client_id = "highwater-probe";
+inline constexpr std::string_view probe_feature = "highwater.probes";
+inline constexpr std::string_view floor_key = "highwater.node.silence.min.ms";
+
+// One process of a broker.
+struct BrokerId {
+  NodeId node = no_node;
+  BrokerEpoch epoch = -1;
+
+  bool operator==(const BrokerId&) const = default;
+};
+
+// A node's sign of life for the active controller, with the brokers that it finds silent.
+struct Report {
+  BrokerId sender;  // with epoch -1 unless it is a registered broker
+  std::vector<BrokerId> silent;
+
+  bool operator==(const Report&) const = default;
+};
+
+inline constexpr std::size_t reported_brokers_max = 1000;
+// A report is the body of a BrokerHeartbeat request of this version, with a tagged field of our own.
+inline constexpr std::int16_t report_heartbeat_version = 0;
+
+// Writes at most reported_brokers_max silent brokers.
+void encode_report(wire::Writer& writer, const Report& report);
+std::optional<Report> decode_report(ByteView body);
+
+}  // namespace highwater::liveness

@@ -1,0 +1,58 @@
+// Decides on the active controller which broker to fence before its session ends. All of these must hold:
+//
+//   - the controller has had no report from the broker within its limit;
+//   - at least one other broker, and at least half of those whose reports are current, find it silent;
+//   - the controller and those brokers outnumber the silent ones.
+//
+// Brokers report only peers that have announced support for probes, so an Apache broker is never named. Pure; one per
+// term of the controller. See docs/decisions/0011.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "machines/liveness/failure_detector.h"
+#include "machines/liveness/report.h"
+
+namespace highwater::liveness {
+
+class SilenceAgreement {
+ public:
+  struct Registration {
+    BrokerId broker;
+    bool fenced = false;
+  };
+  struct Verdict {
+    BrokerId broker;
+    Duration limit;                 // that the controller applied
+    std::vector<NodeId> witnesses;  // ascending; without the controller
+  };
+
+  // The broker in the controller's own process, if any, has the id `self`. It is neither fenced nor a witness.
+  SilenceAgreement(NodeId self, Duration floor) : self_(self), detector_(floor) {}
+
+  // All registered brokers.
+  void set_brokers(const std::vector<Registration>& registrations, Instant now);
+  // Ignores a sender that is not registered with that epoch.
+  void on_report(Report report, Instant now);
+  // For the former controller, which this node found silent before it was elected.
+  void presume_silent(NodeId broker, Instant now) { detector_.presume_silent(broker, now); }
+  // Call every FailureDetector::tick_interval. A verdict is repeated until the broker is fenced or heard.
+  std::vector<Verdict> tick(Instant now);
+
+ private:
+  struct Broker {
+    BrokerEpoch epoch = -1;
+    bool fenced = true;
+    bool has_reported = false;
+    std::vector<BrokerId> suspects;
+  };
+  bool is_silent(NodeId id) const;
+
+  NodeId self_;
+  FailureDetector detector_;
+  std::map<NodeId, Broker> brokers_;
+};
+
+}  // namespace highwater::liveness

@@ -1,0 +1,29 @@
+#include "node/liveness_settings.h"
+
+#include <algorithm>
+
+#include "machines/configs/values.h"
+#include "machines/liveness/report.h"
+
+namespace highwater::node {
+
+namespace {
+
+// One second with Kafka's defaults. Whoever has raised a timeout wants longer pauses to be tolerated.
+Duration automatic_floor(const configs::BrokerSettings& settings) {
+  return std::max({Duration::from_seconds(1), Duration{settings.lifecycle.session_timeout.nanoseconds / 9},
+                   Duration{settings.quorum.fetch_timeout.nanoseconds / 2}, settings.lifecycle.lost_connection_grace});
+}
+
+}  // namespace
+
+engine::LivenessOptions liveness_options(const configs::BrokerSettings& settings) {
+  const std::int64_t floor_ms =
+      configs::ConfigReader(configs::Scope::broker, settings.text).integer(liveness::floor_key);
+  engine::LivenessOptions options;
+  options.floor = floor_ms < 0 ? automatic_floor(settings) : Duration::from_ms(floor_ms);
+  if (settings.is_broker) options.broker_listener = settings.inter_broker_listener_name;
+  return options;
+}
+
+}  // namespace highwater::node

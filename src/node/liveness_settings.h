@@ -1,0 +1,12 @@
+// The options of failure detection, from a node's settings.
+#pragma once
+
+#include "engine/liveness/liveness_options.h"
+#include "machines/configs/broker_settings.h"
+
+namespace highwater::node {
+
+// Without security and callback.
+engine::LivenessOptions liveness_options(const configs::BrokerSettings& settings);
+
+}  // namespace highwater::node

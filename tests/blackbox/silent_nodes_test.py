@@ -1,0 +1,109 @@
+"""Frozen and unreachable nodes are replaced without Kafka's timeouts."""
+
+import signal
+import struct
+import unittest
+
+from harness import BINARY, NodeTest
+from cut_network import CuttableQuorum
+from kafka_wire import Connection, string, uvarint
+from leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
+from monitoring import Scrape
+from servers import free_port
+from waiting import PATIENCE, until
+
+# None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
+SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
+            "highwater.node.silence.min.ms": "1000", "min.insync.replicas": "2", "highwater.cores": "2"}
+API_VERSIONS, BROKER_HEARTBEAT, INVALID_REQUEST = 18, 63, 42
+
+
+def call_as(port, client_id, key, version, body):
+    """The response to a flexible request, from after the correlation id."""
+    with Connection(port) as connection:
+        request = struct.pack(">hhi", key, version, 1) + string(client_id) + b"\0" + body
+        connection.socket.sendall(struct.pack(">i", len(request)) + request)
+        return bytes(connection.read(struct.unpack(">i", connection.read(4))[0])[4:])
+
+
+class SilentNodes(NodeTest):
+    def start(self, roles=None, turned_off=None):
+        self.http = {number: free_port() for number in roles or (1, 2, 3)}
+        self.quorum = self.enterContext(CuttableQuorum(self.folder, BINARY, None, dict.fromkeys(self.http, "highwater"), roles))
+        for number, member in self.quorum.members.items():
+            own = {"highwater.node.silence.min.ms": "0"} if number == turned_off else {}
+            self.quorum.configure(member, {**SETTINGS, **own, "highwater.http.listeners": f"http://127.0.0.1:{self.http[number]}"})
+        self.quorum.start()
+
+    def probed_by(self, number, role):
+        samples = Scrape(self.http[number]).samples.get("highwater_peer_silent", [])
+        return {int(labels["peer"]) for labels, _ in samples if labels["role"] == role}
+
+    def prepare(self, topic, leader):
+        """Returns when the brokers have found out that the others support probes, and probe the controller."""
+        create_led_by(self.quorum, topic, leader)
+        brokers = {member.number for member in self.quorum.brokers()}
+        until(PATIENCE, "probes between all brokers", lambda: all(self.probed_by(one, "broker") == brokers - {one} for one in brokers))
+        until(PATIENCE, "probes of the controller",
+              lambda: sum(bool(self.probed_by(one, "controller")) for one in self.http) == len(self.http) - 1)
+
+    def signal(self, number, which):
+        self.quorum.members[number].process.send(which)
+
+    def check_replaced(self, topic, victim, fault, heal):
+        self.prepare(topic, victim)
+        fault()
+        self.assertNotEqual(wait_for_new_leader(self.quorum, topic, victim), victim)
+        heal()
+        wait_in_sync(self.quorum, topic)
+
+    def check_frozen(self, topic, victim):
+        self.check_replaced(topic, victim, lambda: self.signal(victim, signal.SIGSTOP), lambda: self.signal(victim, signal.SIGCONT))
+
+    def test_a_frozen_broker_of_a_separate_controller(self):
+        self.start({1: "controller", 2: "broker", 3: "broker", 4: "broker"})
+        self.check_frozen("orders", 2)
+        self.assertRegex(self.quorum.members[1].process.output, r"Fenced broker 2: it has sent no report for \d+ ms, .* too: [34]")
+        self.assertGreaterEqual(Scrape(self.http[1]).sum("highwater_silent_brokers_fenced_total"), 1)
+        self.assertGreaterEqual(Scrape(self.http[3], self.http[4]).sum("highwater_peer_silences_total"), 1)
+
+    def test_a_frozen_controller_that_leads_a_partition(self):
+        self.start()
+        self.check_frozen("orders", self.quorum.leader())
+
+    def test_a_frozen_controller_that_holds_up_writes_as_a_follower(self):
+        self.start()
+        frozen = self.quorum.leader()
+        self.prepare("orders", self.quorum.others(frozen)[0])
+        self.signal(frozen, signal.SIGSTOP)
+        witness = self.quorum.members[self.quorum.others(frozen)[0]]
+        until(PATIENCE, "a write", lambda: takes_write(self.quorum.members.get(leader_on(witness, "orders"), witness), "orders"))
+        until(PATIENCE, "a smaller ISR", lambda: frozen not in in_sync(witness, "orders"))
+
+    def test_a_node_that_is_cut_off_in_one_direction(self):
+        self.start()
+        quorum = self.quorum
+        deaf = quorum.leader()
+        self.check_replaced("deaf", deaf, lambda: quorum.cut(quorum.others(deaf), [deaf]), quorum.heal)
+        mute = quorum.others(quorum.leader())[0]
+        self.check_replaced("mute", mute, lambda: quorum.cut([mute], quorum.others(mute)), quorum.heal)
+
+    def test_only_probe_connections_of_a_node_with_detection_see_the_feature(self):
+        self.start({1: "broker,controller", 2: "broker", 3: "broker"}, turned_off=3)
+
+        def lists_feature(number, client_id):
+            return b"highwater.probes" in call_as(self.quorum.members[number].port, client_id, API_VERSIONS, 3, b"\2a\0021\0")
+
+        self.assertEqual([lists_feature(2, "highwater-probe"), lists_feature(2, "tests"), lists_feature(3, "highwater-probe")], [True, False, False])
+        create_led_by(self.quorum, "orders", 1)
+        until(PATIENCE, "probes of broker 2 alone", lambda: self.probed_by(1, "broker") == {2})
+        self.assertEqual(self.probed_by(3, "broker"), set())
+
+        # The list of silent brokers ends in the middle of one.
+        report = struct.pack(">iqqbb", 2, 0, 0, 0, 0) + uvarint(1) + uvarint(0x4857) + uvarint(5) + bytes(5)
+        response = call_as(self.quorum.members[1].controller_port, "highwater-probe", BROKER_HEARTBEAT, 0, report)
+        self.assertEqual(struct.unpack(">bih", response[:7])[2], INVALID_REQUEST)
+
+
+if __name__ == "__main__":
+    unittest.main()
