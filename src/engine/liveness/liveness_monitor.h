@@ -1,4 +1,4 @@
-// Detects frozen and unreachable nodes long before Kafka's timeouts do (docs/decisions/0011). Runs the probes of this
+// Detects frozen and unreachable nodes long before Kafka's timeouts do (docs/decisions/0012). Runs the probes of this
 // node and, on the active controller, the fencing. It only starts fencing and elections earlier, so no guarantee
 // depends on its being right. Used on core 0.
 #pragma once
