@@ -2,9 +2,9 @@
 """Random sequences of raw requests to Apache Kafka and to Highwater; their answers are compared field by field.
 
 differential.py --binary PATH --jars DIR --folder DIR [--sequences N] [--requests N] [--seed N] [--restart-every N]
-Sequence number i has the seed SEED + i, so that `--seed SEED+i --sequences 1` plays it again; of three seeds one is about
-several clients in consumer groups, and one about transactions. `--binary apache` holds two nodes of Apache Kafka against each other. Exit status 1
-when there is a difference that wanted.py does not name."""
+Sequence number i has the seed SEED + i, so that `--seed SEED+i --sequences 1` plays it again; of four seeds one is about
+several clients in consumer groups, one about transactions, and one about share and streams groups. `--binary apache` holds two nodes of
+Apache Kafka against each other. Exit status 1 when there is a difference that wanted.py does not name."""
 
 import argparse
 import os
@@ -17,6 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import generator  # noqa: E402
 import group_requests  # noqa: E402
+import member_player  # noqa: E402
 import txn_requests  # noqa: E402
 from group_player import GroupPlayer  # noqa: E402
 from messages import load_apis  # noqa: E402
@@ -26,8 +27,8 @@ from txn_player import TxnPlayer  # noqa: E402
 from wanted import WANTED  # noqa: E402
 
 SHOWN = 4000
-KINDS = 3
-GROUPS, TRANSACTIONS = 0, 1  # seed modulo KINDS
+KINDS = 4
+GROUPS, TRANSACTIONS, MEMBERS = 0, 1, 3  # seed modulo KINDS
 ANSWERED = {71: (0, 0), 72: (0, 0)}  # by both, and advertised by neither
 
 
@@ -61,13 +62,17 @@ def start(pair, apis):
         GroupPlayer(player).prepare()
     if txn_requests.END in player.served:
         TxnPlayer(player).prepare()
-    not_drawn = sorted(set(player.served) - set(generator.MAKERS) - set(group_requests.MAKERS) - set(txn_requests.MAKERS))
+    member_player.MemberPlayer(player).prepare()
+    not_drawn = sorted(set(player.served) - set(generator.MAKERS) - set(group_requests.MAKERS) - set(txn_requests.MAKERS) - member_player.KEYS)
     if not_drawn:
         print("no requests are drawn for " + ", ".join(apis[key].name for key in not_drawn))
     return player
 
 
 def play(player, options, seed):
+    is_chosen = options.groups or options.transactions or options.apis
+    if options.members or (seed % KINDS == MEMBERS and not is_chosen):
+        return member_player.MemberPlayer(player).play(seed, f"s{seed}-", options.requests, Outcome())
     about_transactions = txn_requests.END in player.served and (options.transactions or seed % KINDS == TRANSACTIONS)
     if about_transactions and not options.groups:
         return TxnPlayer(player).play(seed, f"s{seed}-", options.requests, Outcome())
@@ -148,6 +153,7 @@ def parse():
     parser.add_argument("--texts-go-on", action="store_true", help="tell sentences that differ without ending the sequence")
     parser.add_argument("--groups", action="store_true", help="every sequence is about consumer groups")
     parser.add_argument("--transactions", action="store_true", help="every sequence is about transactions")
+    parser.add_argument("--members", action="store_true", help="every sequence is about share and streams groups")
     parser.add_argument("--apis", help="only these keys, with commas")
     return parser.parse_args()
 

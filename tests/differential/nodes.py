@@ -33,6 +33,10 @@ SETTINGS = {
     "broker.session.timeout.ms": "600000",
     # A heartbeat that changes a group is answered with what comes of it, not some time later.
     "group.consumer.assignment.interval.ms": "0",
+    "group.share.assignment.interval.ms": "0",
+    "group.streams.assignment.interval.ms": "0",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "share.coordinator.state.topic.num.partitions": "2",
     "group.consumer.assignor.offload.enable": "false",
 }
 

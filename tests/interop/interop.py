@@ -30,6 +30,7 @@ import corpus as corpora  # noqa: E402
 import foreign_brokers  # noqa: E402
 import leftovers  # noqa: E402
 import logins  # noqa: E402
+import group_takeover  # noqa: E402
 import mixed_assignors  # noqa: E402
 import mixed_authorization  # noqa: E402
 import mixed_brokers  # noqa: E402
@@ -336,6 +337,8 @@ def run_alone(arguments, apache, folder):
         ("a frozen broker of Apache", lambda own, log: silent_apache.run(arguments.binary, apache, own)),
         ("words", count_words),
         ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),
+        ("words in a streams group", lambda own, log: word_count.run(arguments.binary, apache, own, 20_000, 5, log, "streams")),
+        ("share and streams groups taken over", lambda own, log: group_takeover.run(arguments.binary, apache, own)),
         ("lines", copy_lines),
     )
     for name, work in checks:

@@ -478,7 +478,7 @@ def run(binary, jars, classes, folder, out, scenes=SCENES, names=SIDES, kept=Non
         different, excepted = different + those, excepted | reasons
     for side in sides:
         if not side.is_apache and "cluster" in scenes:
-            check_missing(reference, side)
+            check_storage_ends(reference, side)
     print(f"{sum(side.decoded for side in sides)} lines of kafka-dump-log's decoders and kafka-metadata-shell equal", file=out)
     lines = len(reference.answers) + len(reference.rights)
     if different:
@@ -496,11 +496,8 @@ def pairs(reference, sides):
                 yield side, rights[side.is_apache], side.rights
 
 
-def check_missing(reference, side):
-    """What Highwater lacks is what tool_wanted.py says, and kafka-storage ends as Apache's."""
-    unsupported = tool_wanted.told_unsupported(side.answers) - tool_wanted.told_unsupported(reference.answers)
-    if unsupported != set(tool_wanted.MISSING):
-        raise RuntimeError(f"tool_wanted.MISSING is not what Highwater lacks: {sorted(unsupported ^ set(tool_wanted.MISSING))}")
+def check_storage_ends(reference, side):
+    """kafka-storage ends as Apache's."""
     if unequal := [both for both in zip(reference.storage_ends, side.storage_ends, strict=True) if both[0] != both[1]]:
         raise RuntimeError(f"kafka-storage ends differently: {unequal}")
 

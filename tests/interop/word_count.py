@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Kafka Streams counts the words of the package index, exactly once, on three of our nodes: `word_count.py --binary PATH --jars DIR
---classes DIR [--entries N] [--kills N]`.
+--classes DIR [--entries N] [--kills N] [--protocol classic|streams]`.
 
 Two instances of java/WordCount.java share the work. Instances and nodes die by kill -9 in the middle and come back. A committed reader
 watches all the time: no count may ever go back, and at the end each word is counted as often as it is in the input."""
@@ -27,7 +27,9 @@ from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 INPUT, OUTPUT = "packages", "words"
-SETTINGS = {"default.replication.factor": "3", "min.insync.replicas": "2", "num.partitions": "4", "group.initial.rebalance.delay.ms": "0"}
+SETTINGS = {"default.replication.factor": "3", "min.insync.replicas": "2", "num.partitions": "4", "group.initial.rebalance.delay.ms": "0",
+            "group.streams.num.standby.replicas": "1",
+            **{f"group.streams.{bound}{key}.ms": ms for bound in ("", "min.") for key, ms in (("session.timeout", "10000"), ("heartbeat.interval", "1000"))}}
 INSTANCES = ("one", "two")
 VICTIMS: tuple[str | int, ...] = ("one", 1, "two", 2, 3)
 WORD = re.compile(rb"[A-Za-z0-9]+")
@@ -63,14 +65,14 @@ class Reader(CommittedReader):
 class Application(Programs):
     """The instances of the Streams program, each with a directory of its own."""
 
-    def __init__(self, apache: Apache, folder: str, servers: str) -> None:
+    def __init__(self, apache: Apache, folder: str, servers: str, protocol: str) -> None:
         super().__init__()
-        self.apache, self.folder, self.servers = apache, folder, servers
+        self.apache, self.folder, self.servers, self.protocol = apache, folder, servers, protocol
 
     def start(self, name: str) -> None:
         small = [*self.apache.java[:1], "-Xmx600m", *(word for word in self.apache.java[1:] if not word.startswith("-Xmx"))]
         state = os.path.join(self.folder, f"state-{name}")
-        self.begin(name, [*small, "WordCount", self.servers, state, INPUT, OUTPUT], os.path.join(self.folder, f"instance-{name}.log"))
+        self.begin(name, [*small, "WordCount", self.servers, state, INPUT, OUTPUT, self.protocol], os.path.join(self.folder, f"instance-{name}.log"))
 
 
 def await_in_sync(quorum: Quorum) -> None:
@@ -94,7 +96,7 @@ def difference(found: Counter[bytes], wanted: Counter[bytes]) -> str:
     return ", ".join(f"{word.decode()} {found[word]} times instead of {wanted[word]}" for word in wrong[:5]) + f"; {len(wrong)} words in all"
 
 
-def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: int, log: TextIO) -> str:
+def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: int, log: TextIO, protocol: str = "classic") -> str:
     def tell(what: str) -> None:
         print(f"{time.monotonic() - begun:6.1f} s  {what}", file=log, flush=True)
 
@@ -111,7 +113,7 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: in
         await_in_sync(quorum)
         write(servers, corpus)
         tell(f"{corpus.records} entries with {total} words are there")
-        application, reader = Application(apache, folder, servers), Reader(servers)
+        application, reader = Application(apache, folder, servers, protocol), Reader(servers)
         victims = itertools.cycle(VICTIMS)
 
         def counted(so_many: int) -> bool:
@@ -136,6 +138,10 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: in
                     await_in_sync(quorum)
             until(LONG, "all words being counted", lambda: counted(total))
             tell("all words are counted")
+            listed = subprocess.run([quorum.binary, "kafka-groups", "--bootstrap-server", servers, "--list"], capture_output=True, text=True,
+                                    timeout=PATIENCE).stdout
+            if not re.search(rf"word-count +{protocol}", listed, re.IGNORECASE):
+                raise RuntimeError(f"the group is not of type {protocol}: {listed}")
             application.stop()
         except AssertionError as problem:
             raise RuntimeError(f"{problem}: {difference(reader.counts, wanted)}") from problem
@@ -151,15 +157,16 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: in
             if counts != wanted:
                 raise RuntimeError(f"wrong counts: {difference(counts, wanted)}")
         tell("the counts are right")
-    return f"{total} words of {corpus.records} entries, {kills} kills"
+    return f"{total} words of {corpus.records} entries, {kills} kills, group.protocol={protocol}"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--entries", type=int, help="of the package index; all without it")
     parser.add_argument("--kills", type=int, default=5)
+    parser.add_argument("--protocol", choices=("classic", "streams"), default="classic")
     return run_alone("word-count", parser, lambda given, apache, folder: "Kafka Streams counts each word exactly once: " + run(
-        given.binary, apache, folder, given.entries, given.kills, sys.stdout))
+        given.binary, apache, folder, given.entries, given.kills, sys.stdout, given.protocol))
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ from access_control import (ANY_ACL, DENY, EVERYTHING, SETTINGS, Kind, Op, Right
                             on_cluster, produce_request, succeed, topics_request)
 from clusters import CONTROLLER, Cluster
 from group_client import Speaker, Value, apis
+from group_members import StreamsMember, counting_topology, start_offsets
 from kafka_wire import crc32c, record_batch
 from waiting import PATIENCE, until
 
@@ -19,6 +20,7 @@ CLUSTER_SETTINGS = SETTINGS | {
     "offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1", "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1", "transaction.state.log.num.partitions": "1", "broker.session.timeout.ms": "120000"}
 TOPIC, GROUP, TRANSACTION = HIDDEN = "secret-topic", "secret-group", "secret-transaction"
+SHARE_GROUP = "shared"
 DENIED = {Kind.TOPIC: 29, Kind.GROUP: 30, Kind.CLUSTER: 31, Kind.TRANSACTIONAL_ID: 53}
 # These need no right. Delegation tokens need a login: their matrix is in tests/blackbox/token_rights_test.py.
 NOT_IN_MATRIX = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry",
@@ -38,8 +40,8 @@ def topic(operation: Op, name: str = TOPIC) -> Right:
     return Right(operation, Kind.TOPIC, name)
 
 
-def group(operation: Op) -> Right:
-    return Right(operation, Kind.GROUP, GROUP)
+def group(operation: Op, name: str = GROUP) -> Right:
+    return Right(operation, Kind.GROUP, name)
 
 
 def transaction(operation: Op) -> Right:
@@ -87,6 +89,16 @@ def group_cases(topic_id: bytes) -> Iterator[Case]:
     yield Case("ListGroups", {}, [[group(Op.DESCRIBE), on_cluster(Op.DESCRIBE)]], code=0)
     yield Case("ConsumerGroupDescribe", {"GroupIds": [GROUP]}, [group(Op.DESCRIBE)])
     yield Case("ConsumerGroupHeartbeat", member | {"MemberEpoch": 5, "SubscribedTopicNames": [TOPIC]}, [group(Op.READ), topic(Op.DESCRIBE)])
+    yield Case("ShareGroupHeartbeat", member | {"MemberEpoch": 5, "SubscribedTopicNames": [TOPIC]}, [group(Op.READ), topic(Op.DESCRIBE)])
+    yield Case("ShareGroupDescribe", {"GroupIds": [GROUP]}, [group(Op.DESCRIBE)])
+    # The rights are checked before the epoch.
+    streams = StreamsMember(GROUP, "m", counting_topology(TOPIC, "app")).request() | {"MemberEpoch": 5}
+    yield Case("StreamsGroupHeartbeat", streams, [group(Op.READ), *(topic(Op.DESCRIBE, name) for name in (TOPIC, "app-repartition", "app-changelog"))])
+    yield Case("StreamsGroupDescribe", {"GroupIds": [GROUP]}, [group(Op.DESCRIBE)])
+    shared = {"GroupId": SHARE_GROUP, "Topics": [{"TopicName": TOPIC, "Partitions": [0]}]}
+    yield Case("DescribeShareGroupOffsets", {"Groups": [shared]}, [group(Op.DESCRIBE, SHARE_GROUP), topic(Op.DESCRIBE)])
+    yield Case("AlterShareGroupOffsets", start_offsets(SHARE_GROUP, TOPIC, {0: 1}), [group(Op.READ, SHARE_GROUP), topic(Op.READ)])
+    yield Case("DeleteShareGroupOffsets", shared, [group(Op.DELETE, SHARE_GROUP), topic(Op.READ)])
     yield Case("OffsetDelete", offsets, [group(Op.DELETE), topic(Op.READ)])
     yield Case("DeleteGroups", {"GroupsNames": [GROUP]}, [group(Op.DELETE)])
 
@@ -211,6 +223,7 @@ class Matrix:
         succeed(admin, 10, 3, {"Key": GROUP})
         succeed(admin, 10, 3, {"Key": TRANSACTION, "KeyType": 1})
         succeed(admin, 8, 8, {"GroupId": GROUP, "Topics": topics(topic_id, {"CommittedOffset": 1})})
+        succeed(admin, 91, 0, start_offsets(SHARE_GROUP, TOPIC, {0: 0}))
         succeed(admin, 22, 4, {"TransactionalId": TRANSACTION, "TransactionTimeoutMs": 60_000})
         self.cases = [*log_cases(topic_id), *group_cases(topic_id), *transaction_cases(topic_id), *config_cases(), *cluster_cases(topic_id),
                       *share_state_cases(topic_id), *share_partition_cases(topic_id), *topic_cases(topic_id)]
@@ -221,6 +234,7 @@ class Matrix:
         ends = [admin.call(2, 5, {"ReplicaId": -1, "Topics": topics(bytes(16), {"Timestamp": end})}) for end in (-1, -2)]
         return [acl_count(admin), admin.call(75, 0, {}), ends, admin.call(32, 4, {"Resources": configs}), admin.call(48, 1, {}), admin.call(50, 0, {}),
                 admin.call(9, 7, {"GroupId": GROUP, "Topics": None}), admin.call(15, 5, {"Groups": [GROUP]}),
+                admin.call(90, 1, {"Groups": [{"GroupId": SHARE_GROUP, "Topics": None}]}),
                 admin.call(65, 0, {"TransactionalIds": [TRANSACTION]})]
 
     def check_withheld(self, case: Case, right: Right, host: str) -> None:

@@ -11,8 +11,8 @@ import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Produced;
 
 /**
- * Kafka Streams counts words, exactly once: {@code WordCount BOOTSTRAP STATE_DIRECTORY INPUT OUTPUT}. It runs until SIGTERM, and ends with
- * status 1 when Streams gives up.
+ * Kafka Streams counts words, exactly once: {@code WordCount BOOTSTRAP STATE_DIRECTORY INPUT OUTPUT PROTOCOL}. It runs until SIGTERM, and
+ * ends with status 1 when Streams gives up.
  */
 public final class WordCount {
     private WordCount() {
@@ -27,8 +27,11 @@ public final class WordCount {
         properties.put("auto.offset.reset", "earliest");
         // Much is under way whenever somebody dies.
         properties.put("commit.interval.ms", "1000");
-        // Who was killed is missed after ten seconds, not after 45.
-        properties.put("session.timeout.ms", "10000");
+        properties.put("group.protocol", args[4]);
+        // Who was killed is missed after ten seconds, not after 45. For a streams group, the brokers set this.
+        if (args[4].equals("classic")) {
+            properties.put("session.timeout.ms", "10000");
+        }
 
         StreamsBuilder builder = new StreamsBuilder();
         KStream<String, String> texts = builder.stream(args[2], Consumed.with(Serdes.String(), Serdes.String()));
