@@ -41,6 +41,7 @@ QuorumOptions options_for(Process& process, const MetaProperties& directory, con
   options.segment_bytes = witness.segment_bytes;
   options.controller.node = 1;
   options.controller.cluster_id = *directory.cluster_id;
+  if (witness.adjust != nullptr) witness.adjust(options);
   return options;
 }
 

@@ -157,6 +157,17 @@ TEST_CASE("the log before the second newest snapshot goes when retention is over
   CHECK(std::ranges::find(names, "00000000000000000000-0000000000.checkpoint.deleted") == names.end());
 }
 
+TEST_CASE("the delay before a deleted snapshot is removed can be set") {
+  Lab lab(4);
+  keep_little(lab);
+  lab.witness.adjust = [](QuorumOptions& options) { options.snapshot_deletion_delay = Duration::from_seconds(1); };
+  lab.start(stay);
+  lab.world.run_for(Duration::from_seconds(90));
+  const auto names = files_of_log(lab);
+  CHECK(std::ranges::find(names, "00000000000000000000.log.deleted") != names.end());
+  CHECK(std::ranges::none_of(names, [](const auto& name) { return name.ends_with(".checkpoint.deleted"); }));
+}
+
 TEST_CASE("with the default retention everything is kept") {
   Lab lab(5);
   lab.witness.snapshots.max_new_bytes = 2'000;

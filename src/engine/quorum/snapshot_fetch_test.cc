@@ -52,6 +52,8 @@ struct Leader {
     Epoch epoch;
   };
   std::vector<Asked> asked;
+  std::int32_t fetch_max_bytes = 0;  // of the last request of each kind
+  std::int32_t snapshot_max_bytes = 0;
 
   void take_snapshot(SnapshotId id) {
     snapshot = id;
@@ -138,6 +140,7 @@ class LeaderProgram final : public io::sim::Program {
   messages::FetchResponse fetched(const messages::FetchRequest& request) {
     const auto& asked = request.topics.at(0).partitions.at(0);
     leader_.epoch = std::max(leader_.epoch, asked.current_leader_epoch);
+    leader_.fetch_max_bytes = request.max_bytes;
     messages::FetchResponse response;
     auto& topic = response.responses.emplace_back();
     topic.topic_id = metadata_topic_id;
@@ -158,6 +161,7 @@ class LeaderProgram final : public io::sim::Program {
   messages::FetchSnapshotResponse piece(const messages::FetchSnapshotRequest& request) {
     const auto& asked = request.topics.at(0).partitions.at(0);
     leader_.asked.push_back({asked.position, asked.current_leader_epoch});
+    leader_.snapshot_max_bytes = request.max_bytes;
     messages::FetchSnapshotResponse response;
     auto& topic = response.topics.emplace_back();
     topic.name = "__cluster_metadata";
@@ -264,6 +268,18 @@ TEST_CASE("a snapshot is fetched from the beginning again when the leader change
   REQUIRE(lab.leader.asked.size() > 5);
   for (std::size_t i = 1; i < lab.leader.asked.size(); ++i)
     if (lab.leader.asked[i].position > 0) CHECK(lab.leader.asked[i].epoch == lab.leader.asked[i - 1].epoch);
+}
+
+TEST_CASE("fetches of the log and of a snapshot ask for the configured sizes") {
+  Following lab(4);
+  lab.leader.take_snapshot({15, 1});
+  lab.witness.adjust = [](QuorumOptions& options) {
+    options.controllers.fetch_bytes_max = 700;
+    options.controllers.snapshot_fetch_bytes_max = 900;
+  };
+  lab.live(follow);
+  CHECK(lab.leader.fetch_max_bytes == 700);
+  CHECK(lab.leader.snapshot_max_bytes == 900);
 }
 
 TEST_CASE("the file of a half-fetched snapshot is removed when the leader hangs up") {

@@ -42,6 +42,7 @@ struct Witness {
   std::size_t request_bytes = 0;  // that topics are created by, so it is said: many are decided off the loop
   metadata::SnapshotLimits snapshots;
   std::int32_t segment_bytes = 1 << 30;
+  void (*adjust)(QuorumOptions&) = nullptr;
   std::optional<io::Address> other_voter;  // node 2 of a static quorum
   std::optional<std::string> release;      // the directories are formatted for it
 };
