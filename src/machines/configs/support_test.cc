@@ -22,17 +22,12 @@ bool names_java_class(const ConfigKey& key) {
   return key.type == ValueType::class_name || key.name.ends_with(".class.name");
 }
 
-bool is_of_share_or_streams_groups(std::string_view name) {
-  return has_any_prefix(name, {"share.", "streams.", "group.share.", "group.streams."});
-}
-
 }  // namespace
 
 TEST_CASE("only keys of tiered storage and Java plug-ins are not acted on yet") {
   for (const Scope scope : {Scope::broker, Scope::topic, Scope::group, Scope::client_metrics})
     for (const ConfigKey& key : config_keys(scope)) {
       if (key.support != Support::not_yet) continue;
-      if (is_of_share_or_streams_groups(key.name)) continue;
       CHECK_MESSAGE((is_of_tiered_storage(key.name) || names_java_class(key)), std::string(key.name));
     }
 }
