@@ -46,9 +46,10 @@ class Broker:
         self.data = os.path.join(folder, "data")
         self.topics = 0
         os.makedirs(folder)
-        # A deleted topic's bytes must be gone before the next window, not a minute later.
+        # A deleted topic's bytes must be gone before the next window, not a minute later. Waiting for Apache's first
+        # deletion, 30 s after its start, would use up its warm-up.
         write_config(self.config, [self.data], self.port, self.controller_port,
-                     {"log.segment.delete.delay.ms": "500", **self.settings()})
+                     {"log.segment.delete.delay.ms": "500", "log.initial.task.delay.ms": "0", **self.settings()})
         self.format()
         self.start()
 

@@ -23,6 +23,7 @@ TAILED_VALUE_BYTES, TAILED_PER_SECOND = 250_000, 200
 # After a stall, all records that are due go into one batch.
 SETTINGS = {"message.max.bytes": str(64 << 20)}
 DIRECT_WRITE_BYTES = 4 << 20
+WARM_UP_WINDOW_SECONDS = 5
 RATE_GOAL, CPU_GOAL = 0.85, 0.25
 
 # Of each name and figure, one value per round.
@@ -93,7 +94,7 @@ def main() -> int:
     parser.add_argument("--bin", required=True)
     parser.add_argument("--jars", default="")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--warm", type=float, default=20, help="seconds of load before Apache is measured")
+    parser.add_argument("--warm", type=float, default=50, help="seconds of load before Apache is measured")
     arguments = parser.parse_args()
     end_on_sigterm()
     rawgen = os.path.join(arguments.bin, "rawgen")
@@ -109,7 +110,7 @@ def main() -> int:
             stack.callback(apache[0].stop)
             end = time.monotonic() + arguments.warm
             while time.monotonic() < end:
-                produce(apache[0], REQUESTS_IN_FLIGHT[-1], defaultdict(list))
+                apache[0].measure({"mode": "produce", "bytes": 65536, "window": REQUESTS_IN_FLIGHT[0]}, WARM_UP_WINDOW_SECONDS)
         samples = measure(folder, ours, apache, arguments.rounds)
     return 0 if report(samples) else 1
 

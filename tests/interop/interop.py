@@ -28,6 +28,7 @@ import compacted  # noqa: E402
 import connect  # noqa: E402
 import corpus as corpora  # noqa: E402
 import foreign_brokers  # noqa: E402
+import killed_writer  # noqa: E402
 import leftovers  # noqa: E402
 import logins  # noqa: E402
 import group_takeover  # noqa: E402
@@ -335,6 +336,7 @@ def run_alone(arguments, apache, folder):
         ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("a frozen broker of Apache", lambda own, log: silent_apache.run(arguments.binary, apache, own)),
+        ("killed amid large writes", lambda own, _: killed_writer.run(arguments.binary, apache, own)),
         ("words", count_words),
         ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),
         ("words in a streams group", lambda own, log: word_count.run(arguments.binary, apache, own, 20_000, 5, log, "streams")),

@@ -63,6 +63,22 @@ TEST_CASE("after a failed sync of the whole file system each file tells for itse
   bench.inbox.discard();
 }
 
+TEST_CASE("after a slow sync of the whole file system only many files are synced together") {
+  Bench bench;
+  bench.volume->only_alone_until = Instant::never();
+  std::vector<Future<IoStatus>> futures;
+  for (int i = 0; i < 20; ++i) bench.syncs.add(bench.sync(futures));
+  for (int turn = 0; turn < 20; ++turn) bench.syncs.begin();
+  CHECK(bench.syncs.together() == 0);
+  CHECK(bench.alone == 20);
+  for (int i = 0; i < 100; ++i) bench.syncs.add(bench.sync(futures));
+  bench.turn_until_ready(futures);
+  CHECK(bench.syncs.together() == 1);
+  bench.syncs.stop();
+  bench.closer.stop();
+  bench.inbox.discard();
+}
+
 TEST_CASE("a few files are synced one by one") {
   Bench bench;
   std::vector<Future<IoStatus>> futures;
