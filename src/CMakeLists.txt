@@ -28,6 +28,7 @@ highwater_room(machines/access DEPS foundation/base protocol/api machines/metada
 highwater_room(machines/raft DEPS foundation/base protocol/api protocol/messages)
 highwater_room(machines/controller DEPS foundation/base foundation/crypto foundation/wire protocol/api
   protocol/messages machines/configs machines/metadata machines/quota machines/access LIBRARIES PkgConfig::ABSL)
+highwater_room(machines/balance DEPS foundation/base protocol/messages)
 highwater_room(machines/coordination DEPS foundation/base foundation/wire machines/metadata)
 highwater_room(machines/share_state DEPS foundation/base foundation/wire protocol/api protocol/messages machines/configs
   machines/metadata machines/coordination)
