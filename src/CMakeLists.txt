@@ -108,7 +108,7 @@ highwater_room(client/library DEPS foundation/base foundation/compress foundatio
   link client)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
-highwater_room(node DEPS auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
+highwater_room(node DEPS engine/auto_balance auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
   engine/fetcher engine/repair engine/in_sync engine/coordination server/network server/handlers node/config)
 
 # The tools of Apache Kafka: a room each, on one frame.
@@ -134,7 +134,7 @@ highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages pr
   tools/topics node/launcher)
 highwater_room(tools/verify DEPS protocol/messages protocol/records link tools/cli)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
-highwater_room(tools DEPS ${tool_rooms} tools/verify tools/cli tools/status)
+highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads TEST_DEPS io/linux)

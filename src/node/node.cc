@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "engine/auto_balance/auto_balance.h"
 #include "engine/log_cleaner/cleaner_slots.h"
 #include "engine/log_dirs/log_dirs.h"
 #include "engine/membership/broker_lifecycle.h"
@@ -570,6 +571,11 @@ io::Task<Result<void>> Node::start() {
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
   body.tasks->spawn(watch_clock(body.reactor(), body.log));
+  if (body.settings.is_controller)
+    body.tasks->spawn(engine::run_auto_balance(
+        {body.reactor(), body.quorum->controller_events(), body.quorum->images(),
+         body.settings.inter_broker_listener_name, body.security->inter_broker(),
+         body.log.named("highwater.AutoBalancer", fmt::format("[AutoBalancer id={}] ", body.settings.node_id))}));
   body.is_started = true;
   body.log.info("Transition from STARTING to STARTED");
   co_return done;

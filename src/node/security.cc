@@ -77,7 +77,9 @@ Result<std::shared_ptr<const NodeSecurity>> NodeSecurity::load(const configs::Br
 link::Security* NodeSecurity::outgoing(const configs::BrokerSettings& settings, const std::string& name) {
   const std::vector<std::string>& controllers = settings.controller_listener_names;
   if (!controllers.empty() && name == configs::upper_case(controllers.front())) return &controller_;
-  return settings.is_broker && name == settings.inter_broker_listener_name ? &inter_broker_ : nullptr;
+  // A node that is only a controller connects to brokers just for automatic balancing.
+  const bool reaches_brokers = settings.is_broker || settings.text.contains("highwater.auto.balance");
+  return reaches_brokers && name == settings.inter_broker_listener_name ? &inter_broker_ : nullptr;
 }
 
 Result<void> NodeSecurity::load_listener(const configs::BrokerSettings& settings, const std::string& name,

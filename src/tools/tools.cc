@@ -5,6 +5,7 @@
 #include <csignal>
 
 #include "tools/acls/acls.h"
+#include "tools/balance/balance.h"
 #include "tools/broker_api_versions/broker_api_versions.h"
 #include "tools/cli/cli.h"
 #include "tools/client_metrics/client_metrics.h"
@@ -84,6 +85,7 @@ constexpr std::array cli_verbs = {
     Tool{"consume", "Print the records of a topic", run_consume},
     Tool{"group", "List, show and delete groups of consumers", run_group},
     Tool{"verify", "Compare the replicas of a topic", run_verify},
+    Tool{"balance", "Spread replicas and leaders evenly, or empty a broker", run_balance},
     Tool{"status", "Check the health of a cluster", run_status},
 };
 

@@ -232,6 +232,7 @@ io::Future<std::string> Quorum::wait_fenced() {
 }
 
 ControllerRouter& Quorum::router() { return impl_->router; }
+ControllerEventQueue& Quorum::controller_events() { return impl_->events; }
 RaftService& Quorum::raft_service() { return impl_->service; }
 BrokerConnections& Quorum::broker_connections() { return impl_->active_controller.broker_connections(); }
 const ImageDistributor& Quorum::images() const { return impl_->images; }

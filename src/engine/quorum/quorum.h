@@ -25,6 +25,7 @@
 namespace highwater::engine {
 
 class BrokerConnections;
+class ControllerEventQueue;
 class ControllerRouter;
 class Cores;
 class ImageDistributor;
@@ -86,6 +87,7 @@ class Quorum {
 
   // These are valid from construction on. Any core may call router() to create its ControllerChannel.
   ControllerRouter& router();
+  ControllerEventQueue& controller_events();
   RaftService& raft_service();
   BrokerConnections& broker_connections();
   const ImageDistributor& images() const;

@@ -49,6 +49,7 @@ struct Partition {
 struct Cluster {
   std::vector<Broker> brokers;  // one that only replica lists name counts as down
   std::vector<Partition> partitions;
+  std::size_t hidden_topics = 0;  // have logs, but the caller may not describe them
 };
 
 }  // namespace highwater::balance

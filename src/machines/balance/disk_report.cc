@@ -34,7 +34,8 @@ DiskReport read_disk_report(const messages::DescribeLogDirsResponse& response, I
     for (const auto& topic : directory.topics) {
       auto& sizes = report.sizes[topic.name.str()];
       for (const auto& log : topic.partitions)
-        if (!log.is_future_key) sizes[log.partition_index] = std::clamp<std::int64_t>(log.partition_size, 0, log_bytes_max);
+        if (!log.is_future_key)
+          sizes[log.partition_index] = std::clamp<std::int64_t>(log.partition_size, 0, log_bytes_max);
     }
     if (directory.is_cordoned) continue;
     report.is_cordoned = false;

@@ -102,7 +102,8 @@ std::map<BrokerIndex, Shared> shared_partitions(Layout& layout, BrokerIndex busy
       shared[layout.leader(index)].followed.emplace_back(traffic, index);
       continue;
     }
-    for (const Replica& replica : layout.replicas(index).subspan(1)) shared[replica.broker].led.emplace_back(traffic, index);
+    for (const Replica& replica : layout.replicas(index).subspan(1))
+      shared[replica.broker].led.emplace_back(traffic, index);
   }
   layout.count_steps(layout.node(busy).held.size());
   return shared;

@@ -129,8 +129,13 @@ class Leveller {
     const Load &donor = layout_.node(from).load, &receiver = layout_.node(to).load;
     const auto size = static_cast<double>(partition.bytes);
     const bool copies_more = layout_.held_at_start(from, index) && !layout_.held_at_start(to, index);
-    if (measure_ == Measure::replicas) return copies_more ? size + 1 : 0;
-    return size_error(size, donor, receiver) + 0.3 * traffic_error(partition, donor, receiver) + (copies_more ? 1 : 0);
+    // New brokers should not all get the same partitions: they could not take over from each other.
+    double moved_before = 0;
+    for (const Replica& replica : layout_.replicas(index))
+      if (!layout_.held_at_start(replica.broker, index)) moved_before = 0.6;
+    if (measure_ == Measure::replicas) return copies_more ? size + 1 + moved_before : 0;
+    return size_error(size, donor, receiver) + 0.3 * traffic_error(partition, donor, receiver) +
+           (copies_more ? 1 + moved_before : 0);
   }
 
   // The ideal size closes the gaps in bytes and in counts with the same number of moves. Whatever takes a broker past

@@ -48,7 +48,8 @@ void Layout::add_replicas() {
   for (PartitionIndex index = 0; index < partition_count(); ++index) {
     starts_.push_back(replicas_.size());
     for (const NodeId id : partition(index).replicas) {
-      const auto broker = static_cast<BrokerIndex>(std::lower_bound(ids.data(), ids.data() + ids.size(), id) - ids.data());
+      const auto broker =
+          static_cast<BrokerIndex>(std::lower_bound(ids.data(), ids.data() + ids.size(), id) - ids.data());
       replicas_.push_back({broker, 0});
       nodes_[broker].held.push_back(index);
       account(index, broker, 1);

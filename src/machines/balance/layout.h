@@ -21,10 +21,10 @@ struct Node {
   bool is_open = false;  // accepts replicas
   Load load;             // leaders are the preferred ones
   // Space that departures free does not count, because they may end after the arrivals.
-  std::int64_t room = 0;           // below the limit
-  std::int64_t reserve = 0;        // the part of the room that only necessary moves use
+  std::int64_t room = 0;             // below the limit
+  std::int64_t reserve = 0;          // the part of the room that only necessary moves use
   std::vector<PartitionIndex> held;  // in random order, so that any stretch is a fair sample
-  std::size_t cursor = 0;          // where the next search in `held` begins
+  std::size_t cursor = 0;            // where the next search in `held` begins
 };
 
 struct Replica {

@@ -55,7 +55,9 @@ class Destinations {
     const Partition& partition = layout_.partition(index);
     const Load& load = layout_.node(broker).load;
     const int own = layout_.holds(broker, index) ? 1 : 0;
-    const auto term = [own](double total, double part, double mean) { return (total - own * part) * part / mean / mean; };
+    const auto term = [own](double total, double part, double mean) {
+      return (total - own * part) * part / mean / mean;
+    };
     return 8 * term(static_cast<double>(load.bytes), static_cast<double>(partition.bytes), means_.byte_scale()) +
            term(static_cast<double>(load.replicas), 1, means_.replicas) +
            0.2 * term(load.traffic, partition.traffic, means_.traffic);
@@ -121,9 +123,10 @@ class Evacuation {
     }
     if (const std::size_t racks = live_racks(layout_, index); obstacle.empty() && racks < racks_before) {
       obstacle = lacked_room ? no_room(partition)
-                             : fmt::format("the replicas of {} are in {} racks and would be in {}; add a broker to the "
-                                           "rack first",
-                                           name, racks_before, racks);
+                             : fmt::format(
+                                   "the replicas of {} are in {} racks and would be in {}; add a broker to the "
+                                   "rack first",
+                                   name, racks_before, racks);
     }
     if (!obstacle.empty())
       for (const auto& [from, to] : done) layout_.move(index, to, from);
@@ -153,7 +156,9 @@ class Evacuation {
 // Of the replicas that share their rack with another, the one on the fullest broker.
 std::optional<BrokerIndex> redundant_replica(const Layout& layout, PartitionIndex index) {
   std::optional<BrokerIndex> found;
-  const auto fill = [&](BrokerIndex at) { return std::pair(layout.node(at).load.bytes, layout.node(at).load.replicas); };
+  const auto fill = [&](BrokerIndex at) {
+    return std::pair(layout.node(at).load.bytes, layout.node(at).load.replicas);
+  };
   for (const Replica& replica : layout.replicas(index)) {
     const BrokerIndex at = replica.broker;
     if (!layout.uses_rack(index, layout.node(at).rack, at) || !layout.is_adjustable(index, at)) continue;

@@ -98,6 +98,9 @@ Result<Plan> make_plan(const Cluster& cluster, std::int32_t disk_percent_max) {
   Plan plan;
   plan.brokers = loads_before(layout);
   plan.notes = notes_on(layout.nodes());
+  if (cluster.hidden_topics > 0)
+    plan.notes.push_back(
+        fmt::format("Topics that you may not describe stay where they are: {}.", cluster.hidden_topics));
   const bool is_complete = std::ranges::none_of(layout.nodes(), is_awaited);
   plan.obstacle = empty_leaving_brokers(layout);
   if (is_complete) {
@@ -110,7 +113,8 @@ Result<Plan> make_plan(const Cluster& cluster, std::int32_t disk_percent_max) {
     even_leader_counts(layout);
     even_leader_traffic(layout);
   }
-  for (BrokerIndex broker = 0; broker < plan.brokers.size(); ++broker) plan.brokers[broker].after = layout.node(broker).load;
+  for (BrokerIndex broker = 0; broker < plan.brokers.size(); ++broker)
+    plan.brokers[broker].after = layout.node(broker).load;
   collect_changes(layout, plan);
   plan.steps = layout.steps();
   return plan;

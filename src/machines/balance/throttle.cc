@@ -12,7 +12,6 @@ namespace highwater::balance {
 
 namespace {
 
-constexpr std::string_view mark_prefix = "highwater.throttled.";
 constexpr std::string_view replicas_mark = "highwater.throttled.replicas:";  // TOPIC:INDEX+INDEX...
 constexpr std::size_t indexes_per_mark = 500;
 // With three edits for each, far below the controller's 10,000 records per request.
@@ -32,7 +31,8 @@ std::vector<std::string> split(std::string_view text, char separator) {
   return parts;
 }
 
-std::vector<std::string> listed_replicas(const ThrottleConfigs& configs, const std::string& topic, std::string_view key) {
+std::vector<std::string> listed_replicas(const ThrottleConfigs& configs, const std::string& topic,
+                                         std::string_view key) {
   const auto values = configs.topics.find(topic);
   if (values == configs.topics.end()) return {};
   const auto list = values->second.find(key);
@@ -76,7 +76,8 @@ void add_resource(messages::IncrementalAlterConfigsRequest& request, std::int8_t
   resource.resource_type = type;
   resource.resource_name = name;
   for (const auto& [key, value] : edits)
-    resource.configs.push_back({.name = key, .config_operation = value ? set : remove, .value = wire::Text(value.value_or(""))});
+    resource.configs.push_back(
+        {.name = key, .config_operation = value ? set : remove, .value = wire::Text(value.value_or(""))});
 }
 
 }  // namespace
@@ -112,7 +113,9 @@ ConfigEdits release_edits(const ThrottleConfigs& configs) {
   for (const auto& [topic, indexes] : marked) {
     for (const std::string_view key : {leader_replicas_key, follower_replicas_key}) {
       std::vector<std::string> entries = listed_replicas(configs, topic, key);
-      const auto is_marked = [&](const std::string& entry) { return indexes.contains(entry.substr(0, entry.find(':'))); };
+      const auto is_marked = [&](const std::string& entry) {
+        return indexes.contains(entry.substr(0, entry.find(':')));
+      };
       if (std::erase_if(entries, is_marked) == 0) continue;
       auto& value = edits.topics[topic][std::string(key)];
       if (!entries.empty()) value = fmt::format("{}", fmt::join(entries, ","));

@@ -22,6 +22,7 @@ inline constexpr std::string_view leader_rate_key = "leader.replication.throttle
 inline constexpr std::string_view follower_rate_key = "follower.replication.throttled.rate";
 inline constexpr std::string_view leader_replicas_key = "leader.replication.throttled.replicas";
 inline constexpr std::string_view follower_replicas_key = "follower.replication.throttled.replicas";
+inline constexpr std::string_view mark_prefix = "highwater.throttled.";
 
 using Configs = std::map<std::string, std::string, std::less<>>;
 

@@ -141,6 +141,7 @@ ConfigMap effective_broker_configs(const BrokerLayers& layers) {
 
 bool acts_while_running(const ConfigKey& key) {
   if (key.support != Support::built) return key.support == Support::without_effect;
+  if (key.name.starts_with("highwater.auto.balance")) return true;
   if (key.name.starts_with("ssl.")) return key.dynamic == DynamicMode::per_broker;
   if (key.name.starts_with("max.connection") || key.name.starts_with("log.cleaner.") || is_broker_rate(key.name) ||
       key.name == "cordoned.log.dirs" || key.name == "group.consumer.assignment.interval.ms")

@@ -11,6 +11,16 @@ using enum DynamicMode;
 using enum Support;
 
 constexpr ConfigKey own_rows[] = {
+    {"highwater.auto.balance", string, "off", "off|full", high, cluster_wide, built,
+     "`full` lets the active controller even out the brokers and replace the replicas of dead ones."},
+    {"highwater.auto.balance.dead.broker.ms", int32, "600000", "1000..", medium, cluster_wide, built,
+     "How long a broker is down before its replicas are replaced, and a move is stalled before it is cancelled."},
+    {"highwater.auto.balance.interval.ms", int32, "60000", "100..", low, cluster_wide, built,
+     "Time between two checks of the balance, and the pause after a manual reassignment."},
+    {"highwater.auto.balance.max.disk.percent", int32, "90", "0..100", medium, cluster_wide, built,
+     "How full automatic balancing lets the disks of a broker get."},
+    {"highwater.auto.balance.throttle.bytes.per.second", int64, "52428800", "1024..", medium, cluster_wide, built,
+     "Rate at which a broker copies for automatic balancing, on top of the writes to the moving partitions."},
     {"highwater.cores", int32, "0", "0..64", medium, read_only, built,
      "Reactors, one per core; 0 takes one on one or two CPUs, else half of them, at most 4."},
     {"highwater.follower.silence.max.ms", int32, "500", "0..", medium, read_only, built,

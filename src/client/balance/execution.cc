@@ -1,0 +1,193 @@
+#include "client/balance/execution.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "client/admin/configs.h"
+#include "client/admin/topics.h"
+
+namespace highwater::balance {
+
+namespace {
+
+// Until the brokers' metadata shows what the controller has done.
+constexpr Duration metadata_delay_max = Duration::from_seconds(15);
+constexpr std::size_t elections_per_request = 1000;
+
+admin::Partition key_of(const PartitionName& name) { return {name.topic, name.index}; }
+
+std::unexpected<admin::Error> changed_by_others(const PartitionName& partition) {
+  return std::unexpected(admin::Error{
+      .cause = client::ClientError::of(api::ErrorCode::invalid_replica_assignment),
+      .message =
+          fmt::format("Somebody else has changed or cancelled the assignment of {}; make a new plan", partition.text()),
+      .is_final = true});
+}
+
+}  // namespace
+
+io::Task<std::map<PartitionName, std::int64_t>> bytes_arrived(admin::Client client, std::vector<Move> moves) {
+  client.options.retries = 0;
+  client.listener = nullptr;
+  std::map<NodeId, admin::Partitions> by_destination;
+  for (const Move& move : moves)
+    for (const NodeId id : move.added()) by_destination[id].insert(key_of(move.partition));
+  std::map<PartitionName, std::int64_t> arrived;
+  for (const auto& [id, partitions] : by_destination) {
+    const auto report = co_await report_disks(client, id, partitions);
+    if (!report) continue;
+    for (const auto& [topic, index] : partitions)
+      arrived[{topic, index}] += std::max<std::int64_t>(report->size_of({topic, index}), 0);
+  }
+  co_return arrived;
+}
+
+io::Task<admin::Results<NodeId>> cordon_leaving_brokers(admin::Client client, const Plan& plan) {
+  const std::vector<admin::ConfigChange> cordon = {{"cordoned.log.dirs", "*"}};
+  admin::Results<NodeId> results;
+  for (const BrokerPlan& each : plan.brokers) {
+    if (!each.broker.is_leaving || !each.broker.is_up || each.broker.is_cordoned) continue;
+    const admin::ConfigResource broker{admin::ConfigKind::broker, std::to_string(each.broker.id)};
+    auto status = co_await admin::alter_config(client, broker, cordon);
+    results[each.broker.id] = std::move(status);
+  }
+  co_return results;
+}
+
+Execution::Execution(admin::Client client, const Plan& plan, std::int64_t throttle)
+    : client_(client), throttle_(throttle), remaining_(plan.moves) {
+  for (const PartitionName& partition : plan.elections) elections_.insert(key_of(partition));
+  finished_.moves = plan.moves.size();
+  finished_.bytes = plan.bytes_to_copy();
+  progress_ = finished_;
+}
+
+io::Task<admin::Result<bool>> Execution::step() {
+  const auto running = co_await admin::list_reassignments(client_);
+  if (!running) co_return std::unexpected(running.error());
+  if (!running->empty()) {
+    co_await measure(*running);
+    co_return false;
+  }
+  admin::Status status = co_await release();
+  if (!status) co_return std::unexpected(status.error());
+  const auto arrived = co_await batch_has_arrived();
+  if (!arrived || !*arrived) co_return arrived;
+  status = co_await elect();
+  const bool is_complete = remaining_.empty();
+  if (status && !is_complete) status = co_await start_batch();
+  if (!status) co_return std::unexpected(status.error());
+  co_return is_complete;
+}
+
+io::Task<void> Execution::measure(const admin::Reassignments& running) {
+  Progress now = finished_;
+  std::vector<Move> copying;
+  for (const Move& move : batch_) {
+    if (running.contains(key_of(move.partition))) {
+      copying.push_back(move);
+    } else {
+      ++now.moves_done;
+      now.bytes_done += move.bytes_to_copy();
+    }
+  }
+  auto arrived = co_await bytes_arrived(client_, copying);
+  for (const Move& move : copying) now.bytes_done += std::min(arrived[move.partition], move.bytes_to_copy());
+  now.awaited = running.size() - copying.size();
+  progress_ = now;
+}
+
+io::Task<admin::Status> Execution::edit(ConfigEdits edits) {
+  configs_->apply(edits);
+  return edit_configs(client_, std::move(edits));
+}
+
+// At the first call this removes what an interrupted run has left.
+io::Task<admin::Status> Execution::release() {
+  if (!configs_) {
+    std::set<std::string> topics;
+    for (const Move& move : remaining_) topics.insert(move.partition.topic);
+    auto read = co_await read_throttles(client_, std::move(topics));
+    if (!read) co_return std::unexpected(read.error());
+    configs_ = std::move(*read);
+  }
+  auto status = co_await edit(release_edits(*configs_));
+  co_return status;
+}
+
+// Of the batch's topics. Those that were deleted are missing.
+io::Task<admin::Result<Execution::Assignments>> Execution::read_assignments() {
+  Assignments assignments;
+  admin::TopicNames topics;
+  for (const Move& move : batch_) topics.insert(move.partition.topic);
+  if (topics.empty()) co_return assignments;
+  const auto metadata = co_await admin::fetch_metadata(client_, std::move(topics));
+  if (!metadata) co_return std::unexpected(metadata.error());
+  for (const auto& [name, topic] : metadata->topics) {
+    if (!topic && topic.error().is(api::ErrorCode::unknown_topic_or_partition)) continue;
+    if (!topic) co_return std::unexpected(topic.error());
+    for (const auto& partition : topic->partitions) assignments[{name, partition.index}] = partition.replicas;
+  }
+  co_return assignments;
+}
+
+io::Task<admin::Result<bool>> Execution::batch_has_arrived() {
+  const auto assignments = co_await read_assignments();
+  if (!assignments) co_return std::unexpected(assignments.error());
+  const Instant now = client_.cluster->reactor().now();
+  if (!batch_ended_) batch_ended_ = now;
+  for (const Move& move : batch_) {
+    const auto found = assignments->find(move.partition);
+    if (found == assignments->end() || found->second == move.to) continue;
+    if (now - *batch_ended_ < metadata_delay_max) co_return false;
+    co_return changed_by_others(move.partition);
+  }
+  for (const Move& move : std::exchange(batch_, {})) {
+    elections_.insert(key_of(move.partition));
+    ++finished_.moves_done;
+    finished_.bytes_done += move.bytes_to_copy();
+  }
+  progress_ = finished_;
+  co_return true;
+}
+
+io::Task<admin::Status> Execution::start_batch() {
+  batch_ = take_batch(remaining_, throttle_);
+  batch_ended_.reset();
+  const auto assignments = co_await read_assignments();
+  if (!assignments) co_return std::unexpected(assignments.error());
+  admin::ReplicaTargets targets;
+  for (const Move& move : batch_) {
+    const auto found = assignments->find(move.partition);
+    if (found == assignments->end()) continue;
+    if (found->second != move.from) co_return changed_by_others(move.partition);
+    targets[key_of(move.partition)] = move.to;
+  }
+  admin::Status status = co_await edit(throttle_edits(*configs_, batch_, throttle_, Owner::manual));
+  if (status) {
+    auto results = co_await admin::alter_reassignments(client_, targets);
+    std::erase_if(results, [](const auto& result) {
+      return !result.second && result.second.error().is(api::ErrorCode::unknown_topic_or_partition);
+    });
+    status = admin::first_error(results);
+    if (std::ranges::any_of(results, [](const auto& result) { return result.second.has_value(); })) co_return status;
+  }
+  // Nothing has started. The first error is the one to report.
+  [[maybe_unused]] const admin::Status released = co_await release();
+  co_return status;
+}
+
+// A preferred leader that is not in sync now is left to the controller's periodic election.
+io::Task<admin::Status> Execution::elect() {
+  while (!elections_.empty()) {
+    std::optional<admin::Partitions> some(std::in_place);
+    while (!elections_.empty() && some->size() < elections_per_request)
+      some->insert(elections_.extract(elections_.begin()));
+    const auto results = co_await admin::elect_leaders(client_, admin::ElectionType::preferred, some);
+    if (!results) co_return std::unexpected(results.error());
+  }
+  co_return admin::Status();
+}
+
+}  // namespace highwater::balance

@@ -1,0 +1,1 @@
+highwater_room(client/balance DEPS client/admin machines/balance foundation/json)

@@ -1,0 +1,163 @@
+#include "client/balance/survey.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "client/admin/call.h"
+#include "client/admin/topics.h"
+#include "protocol/messages/describe_log_dirs_request.h"
+#include "protocol/messages/describe_log_dirs_response.h"
+
+namespace highwater::balance {
+
+namespace {
+
+io::Task<admin::Result<DiskReports>> report_all(admin::Client client, std::vector<admin::Node> brokers) {
+  const admin::Partitions all;
+  DiskReports reports;
+  for (const admin::Node& broker : brokers) {
+    auto report = co_await report_disks(client, broker.id, all);
+    if (!report) co_return std::unexpected(report.error());
+    reports[broker.id] = std::move(*report);
+  }
+  co_return reports;
+}
+
+Cluster cluster_of(const admin::Metadata& metadata, const admin::Reassignments& running) {
+  Cluster cluster;
+  for (const admin::Node& node : metadata.brokers)
+    cluster.brokers.push_back({.id = node.id, .rack = node.rack.value_or("")});
+  for (const auto& [name, topic] : metadata.topics) {
+    if (!topic) continue;
+    for (const admin::PartitionDescription& each : topic->partitions) {
+      Partition& partition = cluster.partitions.emplace_back();
+      partition = {{name, each.index}, each.replicas, each.isr, each.leader};
+      if (const auto found = running.find({name, each.index}); found != running.end()) {
+        partition.replicas = move_of(found->first, found->second).to;
+        partition.mobility = Mobility::moving;
+      }
+    }
+  }
+  return cluster;
+}
+
+// ACLs may hide topics from Metadata, but not their logs from DescribeLogDirs.
+std::size_t count_hidden_topics(const admin::Metadata& metadata, const DiskReports& reports) {
+  std::set<std::string_view> hidden;
+  for (const auto& [broker, report] : reports)
+    for (const auto& [topic, sizes] : report.sizes)
+      if (!sizes.empty() && !metadata.topics.contains(topic)) hidden.insert(topic);
+  return hidden.size();
+}
+
+Json load_json(const Load& load) {
+  return Json::object({{"bytes", load.bytes},
+                       {"replicas", load.replicas},
+                       {"leaders", load.leaders},
+                       {"leader_bytes_per_second", static_cast<std::int64_t>(load.leader_traffic + 0.5)}});
+}
+
+Json ids_json(const Replicas& brokers) {
+  Json ids = Json::array();
+  for (const NodeId id : brokers) ids.push(id);
+  return ids;
+}
+
+const char* state_of(const Broker& broker) {
+  if (broker.is_leaving) return "draining";
+  if (!broker.is_up) return "down";
+  return broker.is_cordoned ? "cordoned" : "up";
+}
+
+}  // namespace
+
+Move move_of(const admin::Partition& partition, const admin::Reassignment& reassignment) {
+  Move move{{partition.topic, partition.index}, {}, {}};
+  for (const NodeId id : reassignment.replicas) {
+    if (std::ranges::count(reassignment.adding, id) == 0) move.from.push_back(id);
+    if (std::ranges::count(reassignment.removing, id) == 0) move.to.push_back(id);
+  }
+  return move;
+}
+
+io::Task<admin::Result<DiskReport>> report_disks(admin::Client client, NodeId broker, admin::Partitions partitions) {
+  messages::DescribeLogDirsRequest request;
+  if (partitions.empty()) request.topics.reset();
+  for (const auto& [topic, index] : partitions) admin::topic_entry(*request.topics, topic).partitions.push_back(index);
+  const auto parse = [client](const messages::DescribeLogDirsResponse& response, NodeId) {
+    return admin::unless_failed(response, read_disk_report(response, client.cluster->reactor().now()));
+  };
+  return admin::call<messages::DescribeLogDirsResponse, DiskReport>(client, admin::Target::node(broker),
+                                                                    std::move(request), parse);
+}
+
+io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample) {
+  io::Reactor& reactor = client.cluster->reactor();
+  admin::Result<DiskReports> earlier;
+  if (sample.nanoseconds > 0) {
+    const auto described = co_await admin::describe_cluster(client);
+    if (!described) co_return std::unexpected(described.error());
+    earlier = co_await report_all(client, described->nodes);
+    if (!earlier) co_return std::unexpected(earlier.error());
+    co_await reactor.sleep_until(reactor.now() + sample);
+  }
+  const auto running = co_await admin::list_reassignments(client);
+  if (!running) co_return std::unexpected(running.error());
+  const auto metadata = co_await admin::fetch_metadata(client, std::nullopt);
+  if (!metadata) co_return std::unexpected(metadata.error());
+  const auto latest = co_await report_all(client, metadata->brokers);
+  if (!latest) co_return std::unexpected(latest.error());
+  Cluster cluster = cluster_of(*metadata, *running);
+  cluster.hidden_topics = count_hidden_topics(*metadata, *latest);
+  apply_reports(cluster, *latest, *earlier);
+  co_return cluster;
+}
+
+Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, std::int32_t disk_percent_max) {
+  for (const NodeId id : drained) {
+    const auto found = std::ranges::find(cluster.brokers, id, &Broker::id);
+    const auto has_replica = [id](const Partition& partition) {
+      return std::ranges::count(partition.replicas, id) > 0;
+    };
+    if (found != cluster.brokers.end()) {
+      found->is_leaving = true;
+    } else if (std::ranges::any_of(cluster.partitions, has_replica)) {
+      cluster.brokers.push_back({.id = id, .rack = {}, .is_up = false, .is_leaving = true});
+    } else {
+      return failure(fmt::format("Broker {} is not running and has no replicas, so there is nothing to drain.", id));
+    }
+  }
+  Result<Plan> plan = make_plan(cluster, disk_percent_max);
+  if (!plan || plan->obstacle.empty()) return plan;
+  return failure(fmt::format("Broker{} {} cannot be drained: {}. Nothing was moved.", drained.size() == 1 ? "" : "s",
+                             fmt::join(drained, ", "), plan->obstacle));
+}
+
+Json to_json(const Plan& plan, std::size_t moves_max) {
+  Json json = Json::object({{"version", 1},
+                            {"moves", plan.moves.size()},
+                            {"elections", plan.elections.size()},
+                            {"bytes_to_copy", plan.bytes_to_copy()}});
+  Json notes = Json::array(), brokers = Json::array(), partitions = Json::array();
+  for (const std::string& note : plan.notes) notes.push(note);
+  for (const auto& [broker, before, after] : plan.brokers)
+    brokers.push(Json::object({{"id", broker.id},
+                               {"rack", broker.rack.empty() ? Json() : Json(broker.rack)},
+                               {"state", state_of(broker)},
+                               {"before", load_json(before)},
+                               {"after", load_json(after)}}));
+  for (const Move& move : std::span(plan.moves).first(std::min(plan.moves.size(), moves_max)))
+    partitions.push(Json::object({{"topic", move.partition.topic},
+                                  {"partition", move.partition.index},
+                                  {"current", ids_json(move.from)},
+                                  {"replicas", ids_json(move.to)},
+                                  {"bytes_to_copy", move.bytes_to_copy()}}));
+  json.add("notes", std::move(notes));
+  json.add("brokers", std::move(brokers));
+  json.add("partitions", std::move(partitions));
+  return json;
+}
+
+}  // namespace highwater::balance

@@ -1,0 +1,31 @@
+// Gathers what the planner needs with admin requests only, so it works with Apache Kafka too.
+#pragma once
+
+#include <set>
+
+#include "client/admin/replicas.h"
+#include "foundation/json/json.h"
+#include "machines/balance/disk_report.h"
+#include "machines/balance/planner.h"
+
+namespace highwater::balance {
+
+namespace admin = client::admin;
+
+// The logs of `partitions` on one broker, or all its logs if that is empty.
+io::Task<admin::Result<DiskReport>> report_disks(admin::Client client, NodeId broker, admin::Partitions partitions);
+
+// Measures the traffic for the time of `sample`; not at all if that is zero. Fails if a running broker does not report
+// its logs, because a plan would take it for down.
+io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample);
+
+// Fails with the reason if the brokers in `drained` cannot be emptied.
+Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, std::int32_t disk_percent_max);
+
+// Its "partitions" are in the format of kafka-reassign-partitions, and at most `moves_max`.
+Json to_json(const Plan& plan, std::size_t moves_max = SIZE_MAX);
+
+// The assignment that a reassignment started from, and its target.
+Move move_of(const admin::Partition& partition, const admin::Reassignment& reassignment);
+
+}  // namespace highwater::balance

@@ -1,0 +1,192 @@
+#include "machines/auto_balance/auto_balancer.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "machines/controller/reassignment.h"
+#include "machines/controller/replica_placement.h"
+
+namespace highwater::balance {
+
+namespace {
+
+// Brokers that are started together should be filled by one plan.
+constexpr Duration settling_time_max = Duration::from_seconds(10);
+// A client sets its throttle before it starts its reassignments.
+constexpr Duration manual_marks_grace = Duration::from_seconds(10);
+constexpr std::int64_t manual_hold_intervals = 60;
+constexpr std::size_t elections_max = 1000;
+
+const Configs& cluster_configs(const Snapshot& snapshot) {
+  return snapshot.image->configs(metadata::ResourceType::broker, "");
+}
+
+const metadata::PartitionImage& partition_at(const Snapshot& snapshot, const PartitionName& name) {
+  return *snapshot.image->find_topic(name.topic)->find_partition(name.index);
+}
+
+Replicas target_of(const metadata::PartitionImage& partition) {
+  Replicas target = partition.replicas;
+  std::erase_if(target, [&](NodeId id) { return std::ranges::count(partition.removing, id) > 0; });
+  return target;
+}
+
+// Kafka's throttle also counts what is written to the moving partitions meanwhile; a move slower than that never ends.
+std::int64_t traffic_allowance(const std::vector<Move>& moves) {
+  std::map<NodeId, double> traffic;
+  double most = 0;
+  for (const Move& move : moves) {
+    const Replicas added = move.added();
+    if (added.empty()) continue;
+    for (const NodeId id : added) most = std::max(most, traffic[id] += move.traffic);
+    const double served = move.traffic * static_cast<double>(move.from.size() + added.size() - 1);
+    most = std::max(most, traffic[move.from[0]] += served);
+  }
+  return static_cast<std::int64_t>(std::min(most, 1e15));
+}
+
+}  // namespace
+
+void AutoBalancer::follow_brokers(const Snapshot& snapshot) {
+  std::map<NodeId, BrokerState> states;
+  for (const auto& [id, broker] : snapshot.image->brokers())
+    states[id] = {broker.active(), !controller::has_uncordoned_directory(broker), false, snapshot.now};
+  // An unregistered broker may still be named in assignments.
+  for (const auto& [id, state] : brokers_) states.try_emplace(id, BrokerState{false, false, false, snapshot.now});
+  bool changed = false;
+  for (auto& [id, state] : states) {
+    const auto known = brokers_.find(id);
+    const bool is_same = known != brokers_.end() && known->second.is_up == state.is_up;
+    if (is_same) state.since = known->second.since;
+    state.is_dead = !state.is_up && snapshot.now - state.since >= snapshot.settings.dead_after;
+    changed =
+        changed || !is_same || known->second.is_cordoned != state.is_cordoned || known->second.is_dead != state.is_dead;
+  }
+  brokers_ = std::move(states);
+  const Duration delay = changed ? std::min(snapshot.settings.interval, settling_time_max) : snapshot.settings.interval;
+  next_survey_ = std::min(next_survey_, snapshot.now + delay);
+}
+
+AutoBalancer::Step AutoBalancer::look(const Snapshot& snapshot) {
+  const Configs& configs = cluster_configs(snapshot);
+  const bool is_idle = snapshot.reassigning.empty();
+  const Configs manual_marks = marks_in(configs, Owner::manual);
+  const std::set<PartitionName> own = marked_partitions(configs, Owner::automatic);
+  const auto is_own = [&](const PartitionName& name) { return own.contains(name); };
+  if (!manual_marks.empty() || !std::ranges::all_of(snapshot.reassigning, is_own))
+    paused_until_ = snapshot.now + snapshot.settings.interval;
+  if (!is_idle || manual_marks != idle_marks_) idle_marks_since_ = snapshot.now;
+  idle_marks_ = manual_marks;
+  if (snapshot.settings.is_on) {
+    follow_brokers(snapshot);
+  } else {
+    brokers_.clear();
+    assignments_.clear();
+    earlier_.clear();
+  }
+  if (is_idle && !marks_in(configs).empty()) {
+    if (!manual_marks.empty() && snapshot.now - idle_marks_since_ < manual_marks_grace) return Step::wait;
+    next_survey_ = snapshot.now;
+    return Step::release;
+  }
+  if (!snapshot.settings.is_on || snapshot.now < next_survey_) return Step::wait;
+  // Its own moves are watched even while it yields, because a manual batch may be waiting for them.
+  if (snapshot.now < paused_until_ && std::ranges::none_of(snapshot.reassigning, is_own)) return Step::wait;
+  next_survey_ = snapshot.now + snapshot.settings.interval;
+  return Step::survey;
+}
+
+Cluster AutoBalancer::cluster_of(const Snapshot& snapshot) {
+  Cluster cluster;
+  std::map<std::string, std::vector<Assignment>> seen;
+  for (const auto& [name, id] : snapshot.image->topic_names()) {
+    std::vector<Assignment>& known = seen[name] = std::move(assignments_[name]);
+    for (const auto& [index, partition] : snapshot.image->find_topic(id)->partitions) {
+      const Replicas target = target_of(partition);
+      const auto place = static_cast<std::size_t>(index);
+      if (place >= known.size()) known.resize(place + 1, {target, {}});
+      if (known[place].replicas != target)
+        known[place] = {target, snapshot.now + snapshot.settings.interval * manual_hold_intervals};
+      Mobility mobility = snapshot.now < known[place].held_until ? Mobility::held : Mobility::free;
+      if (controller::is_reassigning(partition)) mobility = Mobility::moving;
+      cluster.partitions.push_back({{name, index}, target, partition.isr, partition.leader, mobility});
+      for (const NodeId broker : target) brokers_.try_emplace(broker, BrokerState{false, false, false, snapshot.now});
+    }
+  }
+  assignments_ = std::move(seen);
+  for (const auto& [id, state] : brokers_) {
+    const metadata::BrokerImage* broker = snapshot.image->find_broker(id);
+    cluster.brokers.push_back(
+        {id, broker != nullptr ? broker->rack.value_or("") : "", state.is_up, state.is_dead, state.is_cordoned});
+  }
+  return cluster;
+}
+
+Batch AutoBalancer::decide(const Snapshot& snapshot, DiskReports reports) {
+  Batch batch;
+  if (snapshot.reassigning.empty()) {
+    copying_.reset();
+    plan_batch(snapshot, reports, batch);
+  } else {
+    cancel_if_stalled(snapshot, reports, batch);
+  }
+  // Batches may follow each other within a second, which is too short to measure traffic.
+  if (earlier_.empty() ||
+      snapshot.now - earlier_.begin()->second.time >= Duration{snapshot.settings.interval.nanoseconds / 2})
+    earlier_ = std::move(reports);
+  return batch;
+}
+
+void AutoBalancer::plan_batch(const Snapshot& snapshot, const DiskReports& reports, Batch& batch) {
+  Cluster cluster = cluster_of(snapshot);
+  apply_reports(cluster, reports, earlier_);
+  Result<Plan> plan = make_plan(cluster, snapshot.settings.disk_percent_max);
+  std::vector<std::string> warnings = plan ? plan->notes : std::vector{plan.error().text};
+  if (plan && !plan->obstacle.empty())
+    warnings.push_back(fmt::format("A dead broker keeps replicas: {}.", plan->obstacle));
+  for (const std::string& warning : warnings)
+    if (std::ranges::count(warnings_, warning) == 0) batch.warnings.push_back(warning);
+  warnings_ = std::move(warnings);
+  if (!plan) return;
+  batch.moves = take_batch(plan->moves, snapshot.settings.throttle);
+  batch.moves_left = plan->moves.size();
+  batch.throttle = std::min(snapshot.settings.throttle, INT64_MAX / 2) + traffic_allowance(batch.moves);
+  batch.elections = std::move(plan->elections);
+  batch.elections.resize(std::min(batch.elections.size(), elections_max));
+}
+
+// A destination may have died or lost its disk. The next plan chooses another.
+void AutoBalancer::cancel_if_stalled(const Snapshot& snapshot, const DiskReports& reports, Batch& batch) {
+  const std::set<PartitionName> own = marked_partitions(cluster_configs(snapshot), Owner::automatic);
+  const std::set<PartitionName> manual = marked_partitions(cluster_configs(snapshot), Owner::manual);
+  std::vector<PartitionName> stalled;
+  Copying now{0, 0, snapshot.now};
+  for (const PartitionName& name : snapshot.reassigning) {
+    const metadata::PartitionImage& partition = partition_at(snapshot, name);
+    const auto known = assignments_.find(name.topic);
+    const auto place = static_cast<std::size_t>(name.index);
+    const bool was_redirected = known != assignments_.end() && place < known->second.size() &&
+                                known->second[place].replicas != target_of(partition);
+    if (!own.contains(name) || manual.contains(name) || was_redirected) continue;
+    ++now.moves;
+    const auto is_new = [&](NodeId id) { return std::ranges::count(partition.adding, id) > 0; };
+    for (const auto& [id, report] : reports)
+      if (is_new(id) && std::ranges::count(partition.isr, id) == 0) now.bytes += report.size_of(name);
+    // If only new replicas are in sync, going back would lose records.
+    if (!std::ranges::all_of(partition.isr, is_new)) stalled.push_back(name);
+  }
+  if (!copying_ || copying_->moves != now.moves || copying_->bytes != now.bytes) copying_ = now;
+  if (snapshot.now - copying_->since >= snapshot.settings.dead_after) batch.cancellations = std::move(stalled);
+}
+
+void AutoBalancer::on_started(const Batch& batch) {
+  for (const Move& move : batch.moves)
+    assignments_.at(move.partition.topic).at(static_cast<std::size_t>(move.partition.index)).replicas = move.to;
+  // The assignment that a cancellation restores must not count as manual.
+  for (const PartitionName& name : batch.cancellations) assignments_.erase(name.topic);
+  // Leaders are elected by the next plan.
+  if (!batch.moves.empty()) next_survey_ = Instant{};
+}
+
+}  // namespace highwater::balance

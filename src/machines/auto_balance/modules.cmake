@@ -1,0 +1,1 @@
+highwater_room(machines/auto_balance DEPS machines/balance machines/controller)

@@ -1,0 +1,243 @@
+#include "tools/balance/balance.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "client/admin/configs.h"
+#include "client/balance/execution.h"
+#include "foundation/base/whole_number.h"
+#include "tools/cli/target.h"
+#include "tools/frame/console.h"
+#include "tools/frame/shown.h"
+
+namespace highwater::tools {
+namespace {
+
+using balance::bytes_text;
+
+constexpr std::array balance_rules = {
+    server_rule,
+    config_rule,
+    output_rule,
+    ArgumentRule{"--execute", "", Takes::nothing, Need::none, "Carry the plan out. Without this, nothing changes."},
+    ArgumentRule{"--drain", "", Takes::text, Need::none, "Empty the brokers with these ids, separated by commas."},
+    ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
+                 "Bytes per second that a broker copies at most (52428800)."},
+    ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none, "How full a disk may get (90)."},
+    ArgumentRule{"--sample-seconds", "", Takes::integer, Need::none,
+                 "How long to measure the traffic (2); 0 ignores traffic."}};
+constexpr ProgramRule balance_program{
+    "highwater balance", "Spreads replicas and leaders evenly over racks and brokers.", balance_rules, {}};
+
+constexpr Duration poll_interval = Duration::from_ms(250);
+constexpr Duration report_interval = Duration::from_seconds(2);
+constexpr Duration stall_time = Duration::from_seconds(60);
+constexpr std::size_t listed_moves_max = 20;
+
+struct BalanceOptions {
+  std::set<NodeId> drained;
+  std::int64_t throttle = 0;
+  std::int32_t disk_percent_max = 0;
+  std::int32_t sample_seconds = 0;
+  bool executes = false;
+};
+
+Outcome<BalanceOptions> read_options(const Arguments& arguments) {
+  BalanceOptions options{{},
+                         arguments.long_integer("--throttle").value_or(balance::default_throttle),
+                         arguments.integer("--max-disk-percent").value_or(balance::default_disk_percent_max),
+                         arguments.integer("--sample-seconds").value_or(2),
+                         arguments.has("--execute")};
+  if (options.throttle < 1024) return terse("--throttle takes at least 1024 bytes per second.");
+  if (options.disk_percent_max < 0 || options.disk_percent_max > 100)
+    return terse("--max-disk-percent takes 0 to 100.");
+  if (options.sample_seconds < 0 || options.sample_seconds > 3600) return terse("--sample-seconds takes 0 to 3600.");
+  for (const std::string& list : arguments.values("--drain")) {
+    for (std::size_t start = 0; start <= list.size();) {
+      const std::size_t end = std::min(list.find(',', start), list.size());
+      const auto id = whole_number<NodeId>(std::string_view(list).substr(start, end - start));
+      if (!id || *id < 0)
+        return terse(fmt::format("--drain takes broker ids such as 4 or 4,5, not '{}'.", shown(list)));
+      options.drained.insert(*id);
+      start = end + 1;
+    }
+  }
+  return options;
+}
+
+std::string change_text(const std::string& before, const std::string& after) {
+  return before == after ? before : fmt::format("{} -> {}", before, after);
+}
+
+std::string broker_table(const balance::Plan& plan) {
+  const auto rate = [](const balance::Load& load) {
+    return bytes_text(static_cast<std::int64_t>(load.leader_traffic + 0.5)) + "/s";
+  };
+  std::vector<nlohmann::ordered_json> rows;
+  for (const auto& [broker, before, after] : plan.brokers)
+    rows.push_back({{"broker", broker.id},
+                    {"rack", broker.rack.empty() ? "-" : broker.rack},
+                    {"size", change_text(bytes_text(before.bytes), bytes_text(after.bytes))},
+                    {"replicas", change_text(std::to_string(before.replicas), std::to_string(after.replicas))},
+                    {"leaders", change_text(std::to_string(before.leaders), std::to_string(after.leaders))},
+                    {"writes_to_leaders", change_text(rate(before), rate(after))}});
+  return rows_text(rows, Output::table);
+}
+
+void print_plan(const balance::Plan& plan) {
+  say("{}\n", broker_table(plan));
+  std::vector<nlohmann::ordered_json> rows;
+  for (const balance::Move& move : std::span(plan.moves).first(std::min(plan.moves.size(), listed_moves_max)))
+    rows.push_back({{"partition", move.partition.text()},
+                    {"replicas", fmt::format("{} -> {}", fmt::join(move.from, ","), fmt::join(move.to, ","))},
+                    {"copies", bytes_text(move.bytes_to_copy())}});
+  write_out(rows_text(rows, Output::table));
+  if (plan.moves.size() > rows.size()) say("and {} more; --output json lists all\n", plan.moves.size() - rows.size());
+  if (!rows.empty()) write_out("\n");
+  for (const std::string& note : plan.notes) say("{}\n", note);
+  if (plan.is_empty()) write_out("Nothing to move.\n");
+  if (!plan.moves.empty())
+    say("Partitions to reassign: {}. To copy: {}.\n", plan.moves.size(), bytes_text(plan.bytes_to_copy()));
+  if (!plan.elections.empty()) say("Partitions that return to their preferred leader: {}.\n", plan.elections.size());
+}
+
+void pause_session(Session& session) {
+  session.wait(session.reactor().sleep_until(session.reactor().now() + poll_interval));
+}
+
+// Reassignments of the controller, the console or an earlier run end by themselves. Others may be part of something
+// larger, which their operator should finish first.
+Outcome<void> wait_for_running_moves(Session& session) {
+  auto running = session.call("listPartitionReassignments", admin::list_reassignments(session.admin()));
+  if (!running) return std::unexpected(running.error());
+  if (running->empty()) return {};
+  const auto configs = session.call("describeConfigs", balance::read_throttles(session.admin(), {}));
+  if (!configs) return std::unexpected(configs.error());
+  if (balance::marks_in(configs->cluster).empty())
+    return terse(fmt::format("{} is being reassigned. Wait for that or cancel it; nothing was moved.",
+                             running->begin()->first.text()));
+  complain("Waiting for the reassignments in progress: {}.\n", running->size());
+  const auto claimed =
+      session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), balance::claim_edits()));
+  if (!claimed) return claimed;
+  while (running && !running->empty()) {
+    pause_session(session);
+    running = session.call("listPartitionReassignments", admin::list_reassignments(session.admin()));
+  }
+  if (!running) return std::unexpected(running.error());
+  return {};
+}
+
+// Rates that an operator has set take precedence over --throttle.
+void warn_of_other_rates(Session& session, const balance::Plan& plan) {
+  std::set<admin::ConfigResource> resources = {{admin::ConfigKind::broker, ""}};
+  for (const balance::BrokerPlan& each : plan.brokers)
+    if (each.broker.is_up) resources.insert({admin::ConfigKind::broker, std::to_string(each.broker.id)});
+  for (const auto& [resource, entries] : session.wait(admin::describe_configs(session.admin(), resources))) {
+    if (!entries) continue;
+    const bool is_default = resource.name.empty();
+    balance::Configs set;
+    for (const admin::ConfigEntry& entry : *entries)
+      if (entry.source == (is_default ? api::ConfigSource::all_brokers : api::ConfigSource::this_broker))
+        set[entry.name];
+    if (!balance::marks_in(set).empty()) continue;
+    for (const std::string_view key : {balance::leader_rate_key, balance::follower_rate_key})
+      if (set.contains(key))
+        complain("{} is set for {}, and applies instead of --throttle.\n", key,
+                 is_default ? "all brokers" : "broker " + resource.name);
+  }
+}
+
+void cordon(Session& session, const balance::Plan& plan) {
+  for (const auto& [id, status] : session.wait(balance::cordon_leaving_brokers(session.admin(), plan))) {
+    if (status) {
+      complain("Broker {} is cordoned. To use it again, delete its cordoned.log.dirs with highwater configs.\n", id);
+    } else {
+      complain("Broker {} could not be cordoned and may get new replicas: {}\n", id,
+               session.refusal(status.error(), "incrementalAlterConfigs").text);
+    }
+  }
+}
+
+class ProgressLines {
+ public:
+  explicit ProgressLines(Instant now) : printed_(now), changed_(now) {}
+
+  void update(const balance::Progress& progress, Instant now) {
+    if (progress != last_) changed_ = now;
+    const bool is_stalled = now - changed_ >= stall_time;
+    if (now - printed_ < (progress != last_ ? report_interval : stall_time)) return;
+    print(progress);
+    if (is_stalled)
+      complain("No progress for {} s; highwater status shows whether a broker is down.\n",
+               (now - changed_).ms() / 1000);
+    printed_ = now;
+    last_ = progress;
+  }
+  static void print(const balance::Progress& progress) {
+    complain("{} of {} partitions, {} of {}{}\n", progress.moves_done, progress.moves, bytes_text(progress.bytes_done),
+             bytes_text(progress.bytes), progress.awaited > 0 ? "; waiting for other reassignments" : "");
+  }
+
+ private:
+  balance::Progress last_;
+  Instant printed_;
+  Instant changed_;
+};
+
+Outcome<void> execute(Session& session, const balance::Plan& plan, std::int64_t throttle) {
+  if (plan.bytes_to_copy() > 0) warn_of_other_rates(session, plan);
+  cordon(session, plan);
+  balance::Execution execution(session.admin(), plan, throttle);
+  ProgressLines lines(session.reactor().now());
+  for (;; pause_session(session)) {
+    const Outcome<bool> is_complete = session.call("alterPartitionReassignments", execution.step());
+    if (!is_complete) return std::unexpected(is_complete.error());
+    if (*is_complete) break;
+    lines.update(execution.progress(), session.reactor().now());
+  }
+  if (!plan.moves.empty()) ProgressLines::print(execution.progress());
+  return {};
+}
+
+Outcome<void> balance_cluster(const Target& target, const BalanceOptions& options) {
+  Session& session = *target.session;
+  if (options.executes)
+    if (const Outcome<void> idle = wait_for_running_moves(session); !idle) return idle;
+  auto cluster =
+      session.call("describeLogDirs", balance::survey(session.admin(), Duration::from_seconds(options.sample_seconds)));
+  if (!cluster) return std::unexpected(cluster.error());
+  const auto plan = balance::plan_with_drain(std::move(*cluster), options.drained, options.disk_percent_max);
+  if (!plan) return terse(plan.error().text);
+  if (target.output == Output::json) {
+    write_out(balance::to_json(*plan).dump() + '\n');
+  } else {
+    print_plan(*plan);
+  }
+  if (options.executes) {
+    flush_out();
+    if (const Outcome<void> done = execute(session, *plan, options.throttle); !done) return done;
+  }
+  if (target.output == Output::table && !plan->is_empty())
+    write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to carry this out.\n");
+  return {};
+}
+
+}  // namespace
+
+int run_balance(std::span<const std::string> words) {
+  const auto arguments = Arguments::read(balance_program, words);
+  if (!arguments) return tell_person(balance_program, arguments.error());
+  const Outcome<BalanceOptions> options = read_options(*arguments);
+  if (!options) return tell_person(options.error());
+  const Outcome<Target> target = open_target(*arguments);
+  if (!target) return tell_person(target.error());
+  const Outcome<void> done = balance_cluster(*target, *options);
+  return done ? end_well() : tell_person(done.error());
+}
+
+}  // namespace highwater::tools

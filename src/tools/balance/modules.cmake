@@ -1,0 +1,1 @@
+highwater_room(tools/balance DEPS client/balance tools/cli)

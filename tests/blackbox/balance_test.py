@@ -1,0 +1,94 @@
+"""`highwater balance` and highwater.auto.balance, with the commands of docs/balancing.md."""
+
+import re
+import subprocess
+import unittest
+from pathlib import Path
+
+from doc_runner import DocTest
+from harness import BINARY
+
+from balance_lab import TOPIC, Lab, poll
+from clusters import CONTROLLER
+
+PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
+
+
+class Balance(DocTest):
+    def lab(self, partitions, extra=None):
+        lab = self.enterContext(Lab(self.folder, BINARY, extra=extra))
+        lab.fill(partitions, 3)
+        lab.start_load(0.02)
+        return lab
+
+    def test_three_brokers_become_five_and_then_four(self):
+        lab = self.lab(40)
+        before = [each.replicas for each in lab.placements()]
+        self.assertIn("replication factor 3", lab.balance("--drain", "3", "--execute", status=1).stderr)
+        lab.add_brokers(4)
+        for words, reason in [(["--drain", "3"], "racks"), (["--drain", "1", "--max-disk-percent", "0"], "too full"),
+                              (["--drain", "9"], "nothing to drain"), (["--drain", "1,x"], "broker ids"), (["--throttle", "0"], "at least")]:
+            self.assertIn(reason, lab.balance("--execute", *words, status=1).stderr)
+        lab.add_brokers(5)
+        self.assertRegex(lab.balance().stdout, r"\n5 +d +0 B -> .* 0 -> \d+ +0 -> 8 ")
+        self.assertEqual([each.replicas for each in lab.placements()], before)
+        _, output = lab.change_to([1, 2, 3, 4, 5])
+        self.assertRegex(output.stderr, r"(\d+) of \1 partitions")
+        lab.change_to([2, 3, 4, 5], "--drain", "1")
+        self.assertEqual(lab.lost_records(), [])
+
+        for block in re.findall(r"(?s)```sh\n(.*?)```", PAGE.read_text(encoding="utf-8")):
+            # The page drains broker 4 of a cluster at the default address.
+            block = block.replace("--drain 4", "--drain 1").replace("--entity-name 4", "--entity-name 1")
+            self.shell(f'highwater() {{ command highwater "$@" --bootstrap-server {lab.nodes[2].bootstrap}; }}\n{block}')
+
+    def test_the_controller_fills_brokers_after_manual_moves_and_replaces_a_dead_one(self):
+        lab = self.lab(20, {"highwater.auto.balance.interval.ms": "500", "highwater.auto.balance.max.disk.percent": "100"})
+
+        def configure(settings):
+            lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", settings)
+
+        def brokers_in(placements):
+            return {broker for each in placements for broker in each.replicas}
+
+        lab.add_brokers(4, 5)
+        lab.tool("configs", "--alter", "--broker", "5", "--add-config", "cordoned.log.dirs=*")
+        # This move lasts until the broker is back.
+        lab.nodes[4].stop()
+        stuck = [{"topic": TOPIC, "partition": 1, "replicas": [2, 4]}]
+        lab.reassign(stuck)
+        self.assertIn("is being reassigned", lab.balance("--execute", status=1).stderr)
+        configure("highwater.auto.balance=full,highwater.auto.balance.throttle.bytes.per.second=1024")
+        lab.nodes[4].start()
+        poll("throttled moves", lambda: "follower.replication.throttled.rate" in " ".join(lab.throttles()))
+        lab.nodes[CONTROLLER].kill()
+        lab.nodes[CONTROLLER].start()
+        configure("highwater.auto.balance.throttle.bytes.per.second=50000000,follower.replication.throttled.rate=50000000,"
+                  "leader.replication.throttled.rate=50000000")
+        lab.wait_for_rest(lambda placements: sum(4 in each.replicas for each in placements) >= 8)
+        self.assertEqual((brokers_in(lab.placements()), set(lab.placements()[1].replicas) >= {4}), ({1, 2, 3, 4}, True))
+
+        lab.tool("configs", "--alter", "--broker", "5", "--delete-config", "cordoned.log.dirs")
+        lab.wait_for_rest(lambda placements: 5 in brokers_in(placements))
+        lab.nodes[3].kill()
+        configure("highwater.auto.balance.dead.broker.ms=5000")
+        lab.wait_for_rest(lambda placements: brokers_in(placements) == {1, 2, 4, 5})
+        self.assertEqual(lab.lost_records(), [])
+
+    def test_the_controller_removes_the_throttle_of_an_interrupted_run(self):
+        lab = self.lab(10)
+        lab.add_brokers(4)
+        command = [BINARY, "balance", "-b", lab.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
+            try:
+                poll("moves", lambda: any(4 in each.replicas for each in lab.placements()))
+            finally:
+                run.kill()
+        self.assertIn("follower.replication.throttled.rate=1024", lab.throttles())
+        lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
+                 "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+        poll("the end of the throttle", lambda: not lab.throttles())
+
+
+if __name__ == "__main__":
+    unittest.main()
