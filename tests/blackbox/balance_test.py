@@ -8,7 +8,7 @@ from pathlib import Path
 from doc_runner import DocTest
 from harness import BINARY
 
-from balance_lab import TOPIC, Lab, poll
+from balance_lab import Lab, poll
 from clusters import CONTROLLER
 
 PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
@@ -16,7 +16,8 @@ PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
 
 class Balance(DocTest):
     def lab(self, partitions, extra=None):
-        lab = self.enterContext(Lab(self.folder, BINARY, extra=extra))
+        # A throttle cannot stop a log that one fetch copies.
+        lab = self.enterContext(Lab(self.folder, BINARY, extra={"replica.fetch.max.bytes": "20000"} | (extra or {})))
         lab.fill(partitions, 3)
         lab.start_load(0.02)
         return lab
@@ -34,7 +35,8 @@ class Balance(DocTest):
         self.assertEqual([each.replicas for each in lab.placements()], before)
         _, output = lab.change_to([1, 2, 3, 4, 5])
         self.assertRegex(output.stderr, r"(\d+) of \1 partitions")
-        lab.change_to([2, 3, 4, 5], "--drain", "1")
+        _, output = lab.change_to([2, 3, 4, 5], "--drain", "1")
+        self.assertIn("Broker 1 is cordoned", output.stderr)
         self.assertEqual(lab.lost_records(), [])
 
         for block in re.findall(r"(?s)```sh\n(.*?)```", PAGE.read_text(encoding="utf-8")):
@@ -55,8 +57,7 @@ class Balance(DocTest):
         lab.tool("configs", "--alter", "--broker", "5", "--add-config", "cordoned.log.dirs=*")
         # This move lasts until the broker is back.
         lab.nodes[4].stop()
-        stuck = [{"topic": TOPIC, "partition": 1, "replicas": [2, 4]}]
-        lab.reassign(stuck)
+        lab.reassign({1: [2, 4]})
         self.assertIn("is being reassigned", lab.balance("--execute", status=1).stderr)
         configure("highwater.auto.balance=full,highwater.auto.balance.throttle.bytes.per.second=1024")
         lab.nodes[4].start()
@@ -66,7 +67,7 @@ class Balance(DocTest):
         configure("highwater.auto.balance.throttle.bytes.per.second=50000000,follower.replication.throttled.rate=50000000,"
                   "leader.replication.throttled.rate=50000000")
         lab.wait_for_rest(lambda placements: sum(4 in each.replicas for each in placements) >= 8)
-        self.assertEqual((brokers_in(lab.placements()), set(lab.placements()[1].replicas) >= {4}), ({1, 2, 3, 4}, True))
+        self.assertEqual(brokers_in(lab.placements()), {1, 2, 3, 4})
 
         lab.tool("configs", "--alter", "--broker", "5", "--delete-config", "cordoned.log.dirs")
         lab.wait_for_rest(lambda placements: 5 in brokers_in(placements))

@@ -3,6 +3,7 @@ what `highwater balance` reports."""
 
 import json
 import random
+import struct
 import subprocess
 import threading
 import time
@@ -10,7 +11,7 @@ from collections import Counter
 from pathlib import Path
 
 from clusters import CONTROLLER, Cluster, placements_on
-from kafka_wire import Connection, record_batch
+from kafka_wire import Connection, record_batch, uvarint
 from waiting import PATIENCE, until
 
 TOPIC = "orders"
@@ -75,20 +76,20 @@ class Lab(Cluster):
     def fill(self, partitions, batches):
         """Each partition gets `batches` to three times as many of 16 kB."""
         self.create_topic(TOPIC, [[1 + (index + place) % 3 for place in range(2)] for index in range(partitions)])
-        wider = [{"topic": TOPIC, "partition": index, "replicas": [1 + (index + place) % 3 for place in range(3)]}
-                 for index in range(0, partitions, 5)]
         until(PATIENCE, "the topic", self.placements)
-        self.reassign(wider)
+        self.reassign({index: [1 + (index + place) % 3 for place in range(3)] for index in range(0, partitions, 5)})
         self.wait_for_rest(lambda placements: len(placements[0].replicas) == 3)
         batch, draws = record_batch([BULK]), random.Random(1)
         for index in range(partitions):
             for _ in range(draws.randint(batches, 3 * batches)):
                 until(PATIENCE, "a write", lambda index=index: self.write(index, batch, BULK))
 
-    def reassign(self, moves, *words):
-        path = Path(self.nodes[1].folder) / "moves.json"
-        path.write_text(json.dumps({"version": 1, "partitions": moves}))
-        self.tool("reassign-partitions", "--reassignment-json-file", str(path), *(words or ["--execute"]))
+    def reassign(self, targets):
+        """Replicas by partition. Unlike the tool, AlterPartitionReassignments takes brokers that are down."""
+        moves = b"".join(struct.pack(f">ib{len(brokers)}ib", index, len(brokers) + 1, *brokers, 0) for index, brokers in targets.items())
+        topic = uvarint(len(TOPIC) + 1) + TOPIC.encode() + uvarint(len(targets) + 1) + moves + b"\0"
+        with Connection(self.nodes[2].port) as connection:
+            connection.call(45, 0, struct.pack(">bib", 0, 60_000, 2) + topic + b"\0")
 
     def placements(self):
         return placements_on(self.nodes[2], TOPIC)

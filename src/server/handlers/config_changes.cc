@@ -156,6 +156,8 @@ Verdict on_broker(const AskedChange& change, ChangeKind kind, ChangeMode mode, c
 
 // A controller knows directories by their ids alone: it lets go of paths that are cordoned and takes no new ones.
 Verdict check_cordoned(const AskedChange& change, const RequestContext& context) {
+  // An Envelope names no port. The broker that forwards it has checked the paths.
+  if (const bool is_forwarded = context.peer.port == 0; is_forwarded) return std::nullopt;
   const configs::ConfigMap& stored = context.image->configs(ResourceType::broker, change.name);
   const auto found = stored.find("cordoned.log.dirs");
   const auto current = found == stored.end() ? std::vector<std::string>() : configs::parse_list(found->second);
