@@ -4,6 +4,7 @@ import { Service } from "./api";
 import { IconName } from "./components/icon";
 import { Params } from "./router";
 import { Acls } from "./views/acls";
+import { Balance } from "./views/balance";
 import { Broker } from "./views/broker";
 import { Connector } from "./views/connectors/connector";
 import { Connectors } from "./views/connectors/connectors";
@@ -34,6 +35,7 @@ export const routes: Route[] = [
   { path: "/", view: Overview, nav: ["Cluster", "Overview", "pulse"] },
   { path: "/brokers/:id", view: Broker },
   { path: "/partitions", view: Partitions, nav: ["Cluster", "Partition map", "grid"] },
+  { path: "/balance", view: Balance, nav: ["Cluster", "Balance", "scales"] },
   { path: "/reassignments", view: Reassignments, nav: ["Cluster", "Reassignments", "move"] },
   { path: "/topics", view: Topics, nav: ["Data", "Topics", "layers"] },
   { path: "/topics/:name", view: Topic },

@@ -13,6 +13,7 @@
 #include "checkers/stopped_node.h"
 #include "faults/fault_plan.h"
 #include "io/sim/fabric.h"
+#include "workloads/balance_watcher.h"
 #include "workloads/workload.h"
 #include "world/mortal_client.h"
 #include "world/node_host.h"
@@ -165,12 +166,17 @@ void Run::add_cluster(std::uint64_t index) {
     changes["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "500";
     changes["transaction.state.log.num.partitions"] = "3";
   }
+  const bool balances = changes.contains("highwater.auto.balance.interval.ms");
+  if (balances) changes["highwater.auto.balance"] = "full";
   drawn_ += fmt::format("cores {} ", cores);
   for (const NodePlace& place : draw_nodes(cluster, changes, index)) {
     if (!add_node(cluster, place, changes, cores)) return;
   }
   add_clients(cluster, index);
   add_administration(cluster, index);
+  std::uint64_t watcher_stream = index * 1000 + 499;
+  if (balances)
+    add_kind(cluster, index, {"balance watcher", Range{1, 1}, make_balance_watcher}, draws_, watcher_stream);
 }
 
 // The first node has the controller role; a cluster of one node draws nothing here.

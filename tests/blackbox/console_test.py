@@ -277,6 +277,28 @@ class ReplicatedCluster(ConsoleTest):
         self.assertEqual(self.call("POST", "/elections")["failed"], 0)
         self.eventually("/partitions", lambda page: [broker["leaders"] for broker in page["brokers"]] == [1, 1])
 
+    def test_moves_are_throttled_and_a_drain_shows_plan_and_progress(self):
+        def throttle():
+            return next(entry["value"] for entry in self.get("/topics/lone/config") if entry["name"] == "follower.replication.throttled.replicas")
+
+        self.create("pair", replicas=2)
+        self.assertIn("replication factor 2", self.call("POST", "/balance", {"drain": [2], "sample_seconds": 0}, status=409)["message"])
+        for name in "pair", "copied":
+            self.call("DELETE", f"/topics/{name}")
+        self.create("lone", 4, replicas=1)
+        moves = [{"topic": "lone", "partition": index, "replicas": [2]} for index in range(4)]
+        self.call("POST", "/reassignments", {"partitions": moves, "throttle": 1}, status=400)
+        self.call("POST", "/reassignments", {"partitions": moves})
+        until(PATIENCE, "a throttle", throttle)
+        until(PATIENCE, "its end", lambda: not throttle())
+        request = {"drain": [2], "sample_seconds": 0, "max_disk_percent": 100}
+        plan = self.call("POST", "/balance/plan", request)
+        self.assertEqual([(each["before"]["replicas"], each["after"]["replicas"]) for each in plan["brokers"]], [(0, 4), (4, 0)])
+        self.assertEqual(self.call("POST", "/balance", request), {"moves": 4, "warnings": []})
+        self.eventually("/balance", lambda progress: (progress["state"], progress["moves_done"]) == ("done", 4))
+        self.eventually("/partitions", lambda page: [broker["replicas"] for broker in page["brokers"]] == [4, 0])
+        until(PATIENCE, "the end of the throttle", lambda: not throttle())
+
 
 def acl(user, operation, name):
     return {"principal": f"User:{user}", "host": "*", "permission": "ALLOW", "operation": operation, "resource": "TOPIC", "name": name,
@@ -318,7 +340,7 @@ class SecuredCluster(ConsoleTest):
             response = self.browser.get("/api" + target, cookie)
             self.assertEqual((response.status, "secret" in response.text), (200, False), target)
         reads = [path, f"{path}/config", f"{path}/records", f"{path}/record?partition=0&offset=0", f"{path}/export", "/partitions?topic=secret",
-                 "/group?id=secret", "/acls", "/users", "/quotas", "/traffic", "/quorum", "/reassignments", f"/brokers/{broker}/config",
+                 "/group?id=secret", "/acls", "/users", "/quotas", "/traffic", "/quorum", "/reassignments", "/balance", f"/brokers/{broker}/config",
                  f"/brokers/{broker}/directories"]
         for method, target, body in [("GET", target, None) for target in reads] + [
                 ("POST", "/topics", {"name": "mine"}), ("DELETE", path, None), ("DELETE", f"{path}/records", None), ("POST", f"{path}/tail", {}),
@@ -326,6 +348,7 @@ class SecuredCluster(ConsoleTest):
                 ("PATCH", f"{path}/config", {"config": {"retention.ms": "1"}}), ("DELETE", "/group?id=secret", None),
                 ("PUT", "/group/offsets?id=secret", offsets), ("POST", "/group/reset-preview?id=secret", {"to": "latest"}),
                 ("POST", "/reassignments", {"partitions": [{"topic": "secret", "partition": 0, "replicas": [broker]}]}),
+                ("POST", "/balance/plan", {}), ("POST", "/balance", {}), ("DELETE", "/balance", None),
                 ("POST", "/acls", {"acls": [acl("nobody", "ALL", "*")]}),
                 ("PUT", "/users", {"name": "x", "mechanism": "SCRAM-SHA-256", "password": "x"}),
                 ("PATCH", "/quotas", {"entity": {"user": "x"}, "quotas": {"producer_byte_rate": 1}})]:

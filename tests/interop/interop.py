@@ -19,6 +19,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients"))
 
+import balancing  # noqa: E402
 import both_ways  # noqa: E402
 import changing_voters  # noqa: E402
 import clients  # noqa: E402
@@ -286,6 +287,7 @@ def start_beside(arguments, apache, folder):
         started.append(Beside(folder, "both ways from highwater", in_turn("highwater")))
         started.append(Beside(folder, "both ways after kill -9", in_turn("highwater", killed=True)))
         started.append(Beside(folder, "leftovers", left_over))
+        started.append(Beside(folder, "balancing", lambda own, log: balancing.run(arguments.binary, apache, own)))
         started.append(Beside(folder, "compacted tables", tables))
         started.append(Beside(folder, "shared group", lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None)))
         started.append(Beside(folder, "SASL logins", lambda own, log: logins.run(arguments.binary, arguments.jars, arguments.classes, own)))

@@ -2,7 +2,7 @@ import { useState } from "react";
 import { api, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog, KEEP_OPEN, toast } from "../components/dialog";
 import { Checkboxes, Input, optionalNumber, TextArea } from "../components/form";
-import { Badge, Card, Empty, Loaded, Notice, Page } from "../components/page";
+import { Badge, Card, Empty, Loaded, Page } from "../components/page";
 import { Table } from "../components/table";
 import { plural } from "../format";
 import { href, Link } from "../router";
@@ -19,7 +19,22 @@ type Planned = Move & { current: number[] };
 const keyOf = (move: Move) => `${move.topic}-${move.partition}`;
 const words = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
-function Replicas({ ids, adding = [], removing = [] }: { ids: number[]; adding?: number[]; removing?: number[] }) {
+/** Bytes per second, or null for the default. */
+export const throttleOf = (mebibytes: string) => (mebibytes === "" ? null : Number(mebibytes) * 2 ** 20);
+
+export function ThrottleInput(props: { value: string; onChange: (value: string) => void }) {
+  const hint = "MiB per second and broker. The throttle is removed when the moves have ended.";
+  return <Input label="Throttle" type="number" min={1} placeholder="50" hint={hint} {...props} />;
+}
+
+async function reassign(partitions: Move[], throttle: string) {
+  const request = { partitions, throttle: throttleOf(throttle) };
+  const { warning } = await api<{ warning?: string }>("POST", "/api/reassignments", request);
+  if (warning) toast(warning);
+}
+
+export function Replicas(props: { ids: number[]; adding?: number[]; removing?: number[] }) {
+  const { ids, adding = [], removing = [] } = props;
   return (
     <span className="badges">
       {ids.map((id) => (
@@ -37,7 +52,7 @@ export function Reassignments() {
   return (
     <Page
       title="Reassignments"
-      subtitle="Move replicas to balance brokers, to empty one, or to change the replication factor."
+      subtitle="Move the replicas of chosen topics, or change their replication factor."
       actions={
         <>
           <DialogButton dialog={(close) => <Elect onClose={close} />}>Elect preferred leaders</DialogButton>
@@ -121,13 +136,14 @@ function Plan({ onClose }: { onClose: () => void }) {
   const [topics, setTopics] = useState("");
   const [chosen, setChosen] = useState<string[]>();
   const [replicas, setReplicas] = useState("");
+  const [throttle, setThrottle] = useState("");
   const [preview, setPreview] = useState<{ request: string; partitions: Planned[] }>();
   const targets = chosen ?? brokers.map((broker) => String(broker.id));
   const request = { topics: words(topics), brokers: targets.map(Number), replicas: optionalNumber(replicas) };
   const plan = preview?.request === JSON.stringify(request) ? preview.partitions : undefined;
 
   const submit = async () => {
-    if (plan) return api("POST", "/api/reassignments", { partitions: plan });
+    if (plan) return reassign(plan, throttle);
     const { partitions } = await api<{ partitions: Planned[] }>("POST", "/api/reassignments/plan", request);
     setPreview({ request: JSON.stringify(request), partitions });
     return KEEP_OPEN;
@@ -189,22 +205,21 @@ function Plan({ onClose }: { onClose: () => void }) {
           />
         </Card>
       )}
-      {!!plan?.length && (
-        <Notice tone="warn">New replicas are copied at full speed, unless a replication throttle is set.</Notice>
-      )}
+      {!!plan?.length && <ThrottleInput value={throttle} onChange={setThrottle} />}
     </FormDialog>
   );
 }
 
 export function MoveReplicas({ row, brokers, onClose }: { row: MapRow; brokers: MapBroker[]; onClose: () => void }) {
   const [replicas, setReplicas] = useState(row.replicas.join(", "));
+  const [throttle, setThrottle] = useState("");
   const move = { topic: row.topic, partition: row.partition, replicas: words(replicas).map(Number) };
   return (
     <FormDialog
       title={`Move ${keyOf(row)}`}
       action="Reassign"
       done="Reassignment started"
-      onSubmit={() => api("POST", "/api/reassignments", { partitions: [move] })}
+      onSubmit={() => reassign([move], throttle)}
       onClose={onClose}
     >
       <Input
@@ -217,6 +232,7 @@ export function MoveReplicas({ row, brokers, onClose }: { row: MapRow; brokers: 
           .map((one) => one.id)
           .join(", ")}.`}
       />
+      <ThrottleInput value={throttle} onChange={setThrottle} />
       <p className="muted">Replicas that you remove are deleted once the new ones are in sync.</p>
     </FormDialog>
   );

@@ -80,6 +80,14 @@ AutoBalancer::Step AutoBalancer::look(const Snapshot& snapshot) {
   idle_marks_ = manual_marks;
   if (snapshot.settings.is_on) {
     follow_brokers(snapshot);
+    // A manual move may end before the next plan, and there may have been none to compare it with.
+    for (const PartitionName& name : snapshot.reassigning) {
+      if (is_own(name)) continue;
+      std::vector<Assignment>& known = assignments_[name.topic];
+      const auto place = static_cast<std::size_t>(name.index);
+      known.resize(std::max(known.size(), place + 1));
+      known[place].replicas = {no_node};
+    }
   } else {
     brokers_.clear();
     assignments_.clear();
@@ -105,7 +113,8 @@ Cluster AutoBalancer::cluster_of(const Snapshot& snapshot) {
     for (const auto& [index, partition] : snapshot.image->find_topic(id)->partitions) {
       const Replicas target = target_of(partition);
       const auto place = static_cast<std::size_t>(index);
-      if (place >= known.size()) known.resize(place + 1, {target, {}});
+      known.resize(std::max(known.size(), place + 1));
+      if (known[place].replicas.empty()) known[place].replicas = target;
       if (known[place].replicas != target)
         known[place] = {target, snapshot.now + snapshot.settings.interval * manual_hold_intervals};
       Mobility mobility = snapshot.now < known[place].held_until ? Mobility::held : Mobility::free;
@@ -167,6 +176,7 @@ void AutoBalancer::cancel_if_stalled(const Snapshot& snapshot, const DiskReports
     const auto known = assignments_.find(name.topic);
     const auto place = static_cast<std::size_t>(name.index);
     const bool was_redirected = known != assignments_.end() && place < known->second.size() &&
+                                !known->second[place].replicas.empty() &&
                                 known->second[place].replicas != target_of(partition);
     if (!own.contains(name) || manual.contains(name) || was_redirected) continue;
     ++now.moves;

@@ -111,17 +111,17 @@ TEST_CASE("the replicas of a broker are replaced only when it stays down") {
 
 TEST_CASE("a manual reassignment is awaited, and then left as it is") {
   Lab lab;
-  lab.run(10);
   lab.copies = false;
   lab.world.join(4);
-  lab.reassign(0, {4, 1});
+  // More than the broker's share of leaders.
+  for (std::int32_t index = 0; index < 4; ++index) lab.reassign(index, {4, 1});
   lab.run(200);
-  CHECK(lab.replicas_on(4) == 1);
+  CHECK(lab.replicas_on(4) == 4);
   CHECK_FALSE(lab.is_throttled());
   lab.copies = true;
   lab.run(20);
   CHECK(lab.replicas_on(4) == 6);
-  CHECK((lab.world.partition("t").replicas == Replicas{4, 1}));
+  for (std::int32_t index = 0; index < 4; ++index) CHECK((lab.world.partition("t", index).replicas == Replicas{4, 1}));
 }
 
 TEST_CASE("a batch is not written if a manual reassignment has started since it was planned") {

@@ -116,20 +116,6 @@ Reply get_reassignments(Call& call) {
   return list;
 }
 
-// The format of kafka-reassign-partitions. A partition without replicas cancels its reassignment.
-Reply post_reassignments(Call& call) {
-  Input& input = call.input;
-  admin::ReplicaTargets targets;
-  for (const Json& entry : input.list(input.body(), "partitions")) {
-    auto& target = targets[{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))}];
-    if (!entry["replicas"].is_null()) target = input.ids(entry, "replicas");
-  }
-  if (targets.empty() || targets.size() > planned_partitions_max)
-    input.reject(fmt::format("\"partitions\" needs 1 to {} entries.", planned_partitions_max));
-  if (input.failed()) return input.error();
-  return all_changed(call.wait(admin::alter_reassignments(call.client(), targets)), "Changing the replicas of");
-}
-
 Outcome<Racks> racks_of(const std::vector<NodeId>& ids, const std::vector<admin::Node>& live) {
   Racks racks;
   for (const NodeId id : ids) {
@@ -200,7 +186,6 @@ Reply elect_preferred_leaders(Call& call) {
 void add_partition_routes(Api& api) {
   api.add("GET", "/partitions", get_partition_map);
   api.add("GET", "/reassignments", get_reassignments);
-  api.add("POST", "/reassignments", post_reassignments);
   api.add("POST", "/reassignments/plan", plan_reassignment);
   api.add("POST", "/elections", elect_preferred_leaders);
 }

@@ -6,6 +6,7 @@
 
 #include "services/console/api.h"
 #include "services/console/assets.h"
+#include "services/console/balancing.h"
 #include "services/console/record_routes.h"
 #include "services/console/traffic.h"
 #include "services/console/upstream.h"
@@ -15,7 +16,8 @@ namespace {
 
 class Console final : public services::Service {
  public:
-  explicit Console(services::Context& context) : api_(context), traffic_(context, api_.clients()), schemas_(context) {
+  explicit Console(services::Context& context)
+      : api_(context), balancing_(api_), traffic_(context, api_.clients()), schemas_(context) {
     upstreams_.emplace_back(context, "registry", "Schema Registry", "schema.registry.");
     upstreams_.emplace_back(context, "connect", "Connect", "connect.");
     upstreams_.emplace_back(context, "sql", "The SQL server", "ksql.");
@@ -38,6 +40,7 @@ class Console final : public services::Service {
   }
 
   Result<void> start() override {
+    mover_ = std::thread(&Balancing::run, &balancing_);
     background_ = std::thread([this] {
       do {
         traffic_.sample();
@@ -51,6 +54,8 @@ class Console final : public services::Service {
     traffic_.cancel();
     stopping_.release();
     background_.join();
+    balancing_.stop();
+    mover_.join();
   }
 
  private:
@@ -72,11 +77,13 @@ class Console final : public services::Service {
   }
 
   Api api_;
+  Balancing balancing_;
   Traffic traffic_;
   Registries schemas_;
   std::vector<Upstream> upstreams_;
   std::binary_semaphore stopping_{0};
   std::thread background_;
+  std::thread mover_;
 };
 
 Properties console_dev_settings(const services::DevEnvironment& environment) {

@@ -171,6 +171,14 @@ class Views(BrowserTest):
         self.submit("Reset 1 partition")
         expect(self.rows.first.get_by_title("Show the next records")).to_have_text("0")
 
+    def test_the_balance_page_shows_a_plan_and_refuses_an_impossible_drain(self):
+        self.page.goto("/balance")
+        self.sees("Before and after")
+        expect(self.row("zone-c")).to_contain_text("up")
+        self.shot("balance")
+        self.main.get_by_label("Broker 3").check()
+        self.sees("Broker 3 cannot be drained")
+
     def test_reassignments_are_planned_started_and_cancelled(self):
         self.shop.create("moved", 2)
         self.page.goto("/reassignments")
