@@ -139,10 +139,11 @@ class MemberPlayer:
         group, topic, draw = self.random.choice([self.share] * 5 + [""]), self.random.choice(SOURCES), self.random.random()
         indexes = self.random.sample(range(4), self.random.randint(1, 2))
         if draw < 0.45:
-            # For a partition that its topic lacks, Apache retries longer than the harness waits.
+            # For a partition that its topic lacks, Apache retries longer than the harness waits. For partitions of a group without a
+            # name, it returns UNKNOWN_SERVER_ERROR.
             existing = [index for index in indexes if index < TOPICS.get(topic, 4)] or [0]
             topics = self.random.choice([None, [], [{"TopicName": topic, "Partitions": existing}]])
-            self.ask(DESCRIBE_SHARE_OFFSETS, self.random.randint(0, 1), {"Groups": [{"GroupId": group, "Topics": topics}]})
+            self.ask(DESCRIBE_SHARE_OFFSETS, self.random.randint(0, 1), {"Groups": [{"GroupId": self.share if topics else group, "Topics": topics}]})
         elif draw < 0.8:
             self.ask(ALTER_SHARE_OFFSETS, 0, start_offsets(group, topic, dict.fromkeys(indexes, 0)))
             self.await_state(group)

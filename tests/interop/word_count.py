@@ -13,6 +13,7 @@ import subprocess
 import sys
 import time
 from collections import Counter
+from contextlib import closing
 from typing import TextIO
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -20,6 +21,7 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 import corpus as corpora  # noqa: E402
 from cell import run_alone  # noqa: E402
+from group_client import LIST, Speaker  # noqa: E402
 from placements import placements  # noqa: E402
 from programs import CommittedReader, Programs  # noqa: E402
 from quorums import Quorum  # noqa: E402
@@ -85,6 +87,14 @@ def await_in_sync(quorum: Quorum) -> None:
     until(LONG, "all replicas in sync", are_in_sync)
 
 
+def group_types(quorum: Quorum) -> set[str]:
+    types = set()
+    for member in quorum.running():
+        with closing(Speaker(member.port)) as speaker:
+            types |= {group["GroupType"].lower() for group in speaker.call(LIST, 5, {})["Groups"]}
+    return types
+
+
 def write(servers: str, corpus: corpora.Corpus) -> None:
     with open(corpus.path, "rb") as records:
         subprocess.run(["kcat", "-P", "-b", servers, "-t", INPUT, "-K", corpora.FIELD_END.decode(), "-D", corpora.RECORD_END.decode(),
@@ -138,10 +148,7 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: in
                     await_in_sync(quorum)
             until(LONG, "all words being counted", lambda: counted(total))
             tell("all words are counted")
-            listed = subprocess.run([quorum.binary, "kafka-groups", "--bootstrap-server", servers, "--list"], capture_output=True, text=True,
-                                    timeout=PATIENCE).stdout
-            if not re.search(rf"word-count +{protocol}", listed, re.IGNORECASE):
-                raise RuntimeError(f"the group is not of type {protocol}: {listed}")
+            until(PATIENCE, f"a group of type {protocol}", lambda: group_types(quorum) == {protocol})
             application.stop()
         except AssertionError as problem:
             raise RuntimeError(f"{problem}: {difference(reader.counts, wanted)}") from problem
