@@ -104,8 +104,12 @@ io::Task<bool> RaftFollower::fetch_once() {
   }
   if (driver_.raft().leader_in_reach() == no_node) link_.set_voters(driver_.other_voters());
   const Instant dialled = reactor_.now();
+  // Learning of a new leader closes the connections to other controllers, which is no failure of that leader.
+  const auto has_new_leader = [this, epoch = driver_.raft().epoch(), leader = driver_.leader()] {
+    return driver_.leader() != no_node && (driver_.leader() != leader || driver_.raft().epoch() != epoch);
+  };
   auto channel = co_await link_.fetch_channel();
-  if (!status_.running() || !driver_.raft().fetches()) co_return true;
+  if (!status_.running() || !driver_.raft().fetches() || has_new_leader()) co_return true;
   if (channel == nullptr) {
     driver_.lose_leader(reactor_.now() - dialled < refusal_time ? Loss::hang_up : Loss::silence);
     // Warn only after several attempts: a broker often starts before its controller.
@@ -121,7 +125,7 @@ io::Task<bool> RaftFollower::fetch_once() {
       co_await link_.raft_call<messages::FetchResponse>(std::move(channel), std::move(request), call_options);
   if (!status_.running()) co_return false;
   const bool is_late = !driver_.raft().fetches() && driver_.raft().role() != raft::Raft::Role::prospective;
-  if (is_late) co_return true;
+  if (is_late || (!response.has_value() && has_new_leader())) co_return true;
   if (!response.has_value()) {
     driver_.lose_leader(response.error() == link::LinkError::disconnected ? Loss::hang_up : Loss::silence);
     co_return false;
