@@ -52,6 +52,24 @@ TEST_CASE("every flipped bit of a segment is found, with the bytes and offsets t
   run(box.machine, flip_every_bit);
 }
 
+io::Task<void> look_up_in_damaged_log(StoreProgram& p) {
+  co_await open_empty(p);
+  p.append(4, 0, 1);
+  (void)co_await p.store.flush();
+  for (std::size_t bit = small_batch * 8; bit < 2 * small_batch * 8; ++bit) {
+    CAPTURE(bit);
+    p.disk.flip_bit(first_segment, bit / 8, static_cast<int>(bit % 8));
+    const auto found = co_await p.store.find_by_time(1001, 4);
+    p.disk.flip_bit(first_segment, bit / 8, static_cast<int>(bit % 8));
+    REQUIRE((!found.has_value() || found->value_or(LogStore::Found{}).offset == 1));
+  }
+}
+
+TEST_CASE("a lookup by time fails at a damaged batch instead of returning a wrong offset") {
+  Box box;
+  run(box.machine, look_up_in_damaged_log);
+}
+
 std::vector<std::uint8_t> batch_at(Offset offset, ByteView value) {
   records::BatchOptions options;
   options.base_offset = offset;

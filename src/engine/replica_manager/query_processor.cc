@@ -33,6 +33,8 @@ io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolat
     HostedPartition& hosted = **serving;
     hosted.users.begin();
     results[i] = co_await hosted.partition->find_offset(queries[i], isolation);
+    if (results[i].error == ErrorCode::kafka_storage_error && hosted.is_online())
+      partitions_.report_suspect(queries[i].partition, no_offset);
     hosted.users.end();
   }
   reply.complete(std::move(results));

@@ -30,6 +30,14 @@ MaybeFound find_in_legacy(const records::RawBatch& raw, std::int64_t timestamp, 
   }
 }
 
+// A damaged batch must fail a lookup: it may hold the result, or seem to end the search.
+bool is_sound_within(const records::RawBatch& raw, Offset first, Offset limit) {
+  if (raw.first_field() < first || raw.first_field() >= limit) return false;
+  if (raw.is_current()) return raw.has_header() && raw.view().crc_ok() && raw.view().last_offset() < limit;
+  const records::LegacyView entry(raw.bytes);
+  return entry.well_formed() && entry.crc_ok();
+}
+
 // The first record of a batch at or after `timestamp` and `from`; nothing when there is none, or when the rest cannot
 // be read.
 class BatchSearch {
@@ -100,16 +108,27 @@ io::Task<MaybeFound> LogStore::find_in_batch(records::RawBatch raw, Slice holder
 
 io::Task<Result<MaybeFound, StoreError>> LogStore::find_in(Segment& segment, std::uint64_t position, Wanted wanted) {
   SegmentScanner scanner(reactor_, segment.log, position, segment.written);
-  for (;;) {
+  const Segment* following = segment_after(segment.base);
+  const Offset limit = following != nullptr ? following->base : written_end_;
+  for (Offset next = segment.base;;) {
     auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(StoreError::fenced);
+    if (!*more && scanner.end() != records::ScanEnd::clean) co_return std::unexpected(StoreError::unreadable);
     if (!*more) co_return MaybeFound{};
     while (const auto batch = scanner.next()) {
+      if (!is_sound_within(*batch, next, limit)) co_return std::unexpected(StoreError::unreadable);
       const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.base_offset >= wanted.upper) co_return MaybeFound{};
-      if (facts.max_timestamp < wanted.timestamp || facts.last_offset < wanted.from) continue;
-      auto found = co_await find_in_batch(*batch, scanner.window(), wanted);
-      if (found.has_value()) co_return found;
+      const bool follows_gap = std::exchange(next, facts.last_offset + 1) != facts.base_offset;
+      MaybeFound found;
+      if (facts.base_offset < wanted.upper) {
+        if (facts.max_timestamp < wanted.timestamp || facts.last_offset < wanted.from) continue;
+        found = co_await find_in_batch(*batch, scanner.window(), wanted);
+        if (!found.has_value()) continue;
+      }
+      // A base offset that was damaged upwards overlaps the next batch.
+      const auto successor = follows_gap ? scanner.next() : std::nullopt;
+      if (successor.has_value() && successor->first_field() < next) co_return std::unexpected(StoreError::unreadable);
+      co_return found;
     }
   }
 }
