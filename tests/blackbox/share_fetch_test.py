@@ -3,7 +3,9 @@
 import re
 import time
 import unittest
+from pathlib import Path
 
+from doc_runner import DocTest
 from harness import NodeTest
 from kafka_wire import leader_of, record_batch
 
@@ -221,6 +223,14 @@ class ShareFetch(NodeTest):
             return response["ThrottleTimeMs"] > 0
 
         until(PATIENCE, "a throttled response", is_throttled)
+
+
+class Page(DocTest):
+    def test_the_commands_of_the_manual_work_on_a_development_node(self):
+        script = re.search(r"```sh\n(.*?)```", (Path(__file__).parents[2] / "docs/share-groups.md").read_text(), re.S)[1]
+        output = self.shell(script.replace(":9092", f":{self.dev().port}"))
+        self.assertIn("resize\nencode\n", output)
+        self.assertRegex(output, r"workers +jobs +0 ")
 
 
 if __name__ == "__main__":
