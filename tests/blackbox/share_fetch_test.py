@@ -152,6 +152,12 @@ class ShareFetch(NodeTest):
         self.produce(2, size=200)
         self.assertEqual(acquired_in(ann.receive()), [(60, 79, 1)])
 
+    def test_a_fetch_that_waits_for_loads_returns_one_partition(self):
+        self.produce(1)
+        self.produce(1, partition=1)
+        ann = self.session("ann", partitions=(0, 1))
+        self.assertEqual([ann.take(), ann.take()], [[(0, 9, 1)]] * 2)
+
     def test_the_in_flight_limit_holds_until_the_start_moves(self):
         self.configure("workers", partition_max_record_locks=100, renew_acknowledge_enable="false")
         self.produce(30)

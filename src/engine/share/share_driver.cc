@@ -55,6 +55,8 @@ share::Holder ShareDriver::holder_of(const share::Member& member) const {
 io::Task<void> ShareDriver::load([[maybe_unused]] std::shared_ptr<ShareDriver> self) {
   is_loading_ = true;
   const Instant begun = deps_.reactor.now();
+  // Never within the request that started it, even if the coordinator is on this core.
+  co_await deps_.reactor.sleep_until(begun);
   const share_state::Read operation{loaded_epoch_};
   const share_state::Outcome stored = co_await deps_.persister.call(key_, operation);
   Result<Offset, ErrorCode> start = stored.start_offset;

@@ -16,6 +16,8 @@ struct SharePartitions::Fetch {
   std::vector<ShareFetchOutcome> outcomes;  // a part that has failed is not tried again
   std::size_t failures = 0;
   bool has_records = false;
+  // Kafka completes a fetch that waits for loads with the first partition alone, and librdkafka's tests rely on that.
+  bool takes_one_partition = false;
 };
 
 // One wait of a fetch for any of its partitions. It is kept during the following attempt, so that other fetches are not
@@ -85,7 +87,7 @@ std::vector<SharePartitions::CoreParts> SharePartitions::split(const Fetch& fetc
   for (std::size_t i = 0; i < fetch.parts.size(); ++i) {
     if (fetch.outcomes[i].error != ErrorCode::none) continue;
     const CoreIndex core = owner_of(deps_.cores, *deps_.image, fetch.parts[i]);
-    auto parts = std::ranges::find(all, core, &CoreParts::core);
+    auto parts = fetch.takes_one_partition ? all.end() : std::ranges::find(all, core, &CoreParts::core);
     if (parts == all.end()) parts = all.insert(parts, CoreParts{core});
     parts->indexes.push_back(i);
     parts->partitions.push_back(fetch.parts[i]);
@@ -107,6 +109,7 @@ io::Task<std::vector<ShareFetchOutcome>> SharePartitions::fetch(ShareCaller call
     }
     co_await acquire(call, options.budget);
     wait.reset();
+    call.takes_one_partition = false;
     const bool is_readable = std::ranges::any_of(
         call.outcomes, [](const ShareFetchOutcome& outcome) { return outcome.next_offset != no_offset; });
     if (call.has_records || call.failures == count || (has_waited && call.failures > failures_before)) break;
@@ -117,6 +120,7 @@ io::Task<std::vector<ShareFetchOutcome>> SharePartitions::fetch(ShareCaller call
     auto [promise, woken] = reactor_.make_future<io::Done>();
     wait.emplace(*this, call, options.deadline, std::move(promise));
     co_await std::move(woken);
+    call.takes_one_partition = !is_readable;
   }
   co_return std::move(call.outcomes);
 }
@@ -136,6 +140,7 @@ io::Task<void> SharePartitions::acquire(Fetch& fetch, ShareBudget budget) {
       fetch.has_records = fetch.has_records || !outcomes[i].acquired.empty();
       fetch.outcomes[parts.indexes[i]] = std::move(outcomes[i]);
     }
+    if (fetch.takes_one_partition && fetch.has_records) break;
   }
 }
 
