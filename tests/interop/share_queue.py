@@ -14,6 +14,7 @@ import sys
 import time
 import zlib
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import NamedTuple, TextIO
 
@@ -133,17 +134,24 @@ def check(offset: int, record: bytes, delivered: list[Delivery], confirmed: list
         raise RuntimeError(f"record {offset} returned after its confirmed end: delivered {delivered}, confirmed {confirmed}")
 
 
-def kill(victim: str, queue: Queue, workers: Workers) -> None:
-    if victim == "consumer":
-        workers.kill(max(workers.running, key=os.path.getmtime))
-        workers.start()
-        return
-    node = queue.node(victim)
-    queue.quorum.kill(node)
-    before = len(workers.events["confirmed"])
-    until(LONG, f"work going on without the {victim}", lambda: workers.delivered() and len(workers.events["confirmed"]) > before)
-    queue.quorum.start([node])
-    await_in_sync(queue.quorum)
+def kill_during(victim: str, records: list[bytes], queue: Queue, workers: Workers) -> None:
+    """Kills while the first half of the records is written and consumed. The second half must be consumed without the victim."""
+    before, half = workers.delivered(), len(records) // 2
+    node = None if victim == "consumer" else queue.node(victim)
+    with ThreadPoolExecutor(1) as pool:
+        writing = pool.submit(queue.write, records[:half])
+        until(LONG, "records being delivered", lambda: workers.delivered() >= before + half // 2)
+        if node is None:
+            workers.kill(max(workers.running, key=os.path.getmtime))
+            workers.start()
+        else:
+            queue.quorum.kill(node)
+        writing.result()
+    queue.write(records[half:])
+    until(LONG, f"work going on without the {victim}", lambda: workers.delivered() == before + len(records))
+    if node is not None:
+        queue.quorum.start([node])
+        await_in_sync(queue.quorum)
 
 
 def run(binary: str, apache: Apache, folder: str, entries: int | None, log: TextIO) -> str:
@@ -160,11 +168,8 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, log: Text
             # Each kill gets a part of the input, however long the recovery from the last one took.
             for step, victim in enumerate(VICTIMS):
                 first, end = (len(records) * at // len(VICTIMS) for at in (step, step + 1))
-                queue.write(records[first:end])
-                until(LONG, "records being delivered", lambda goal=first + (end - first) // 4: workers.delivered() >= goal)
-                print(f"{time.monotonic() - begun:6.1f} s  {workers.delivered()} of {end} records are delivered; killing: {victim}", file=log, flush=True)
-                kill(victim, queue, workers)
-            until(LONG, "all records being delivered", lambda: workers.delivered() == len(records))
+                kill_during(victim, records[first:end], queue, workers)
+                print(f"{time.monotonic() - begun:6.1f} s  {end} records are delivered; killed: {victim}", file=log, flush=True)
             until(LONG, "all records being complete", lambda: workers.delivered() and queue.completed() == len(records))
             workers.stop()
             workers.delivered()
