@@ -144,8 +144,9 @@ bool acts_while_running(const ConfigKey& key) {
   if (key.name.starts_with("highwater.auto.balance")) return true;
   if (key.name.starts_with("ssl.")) return key.dynamic == DynamicMode::per_broker;
   if (key.name.starts_with("max.connection") || key.name.starts_with("log.cleaner.") || is_broker_rate(key.name) ||
-      key.name == "cordoned.log.dirs" || key.name == "group.consumer.assignment.interval.ms")
+      key.name == "cordoned.log.dirs")
     return true;
+  if (key.name.ends_with(".assignment.interval.ms")) return key.dynamic != DynamicMode::read_only;
   return std::ranges::any_of(config_keys(Scope::topic), [&](const ConfigKey& topic) {
     return std::ranges::find(broker_synonyms(topic.name), key.name, &Synonym::broker_key) !=
            broker_synonyms(topic.name).end();

@@ -171,6 +171,11 @@ TEST_CASE("values are shown as kafka writes them") {
   CHECK(shown("min.cleanable.dirty.ratio", "0.0001f") == "1.0E-4");
 }
 
+TEST_CASE("the assignment intervals of all kinds of groups act without a restart") {
+  for (const std::string kind : {"consumer", "share", "streams"})
+    CHECK(acts_while_running(*find_config(Scope::broker, "group." + kind + ".assignment.interval.ms")));
+}
+
 TEST_CASE("what is kept and does nothing yet is named") {
   const ConfigMap topic = {
       {"local.retention.ms", "5"}, {"cleanup.policy", "delete"}, {"flush.ms", "7"}, {"local.retention.bytes", "1"}};
