@@ -194,6 +194,15 @@ TEST_CASE("changes of share offsets run one after the other") {
   CHECK(node.machine.share_partitions("g").empty());
 }
 
+TEST_CASE("a reset to offset -1 has a new state epoch, so that it is not taken for a repeated initialization") {
+  Coordinator node;
+  node.set_topic("one", 1);
+  node.machine.on_alter_share_offsets(1, {"g", {{"one", {{0, 70}}}}});
+  const std::int32_t before = first_initialization(finish_job(node)).state_epoch;
+  node.machine.on_alter_share_offsets(2, {"g", {{"one", {{0, -1}}}}});
+  CHECK(first_initialization(finish_job(node)).state_epoch > before);
+}
+
 TEST_CASE("the simple assignor shares evenly, and moves nothing without a reason") {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
     CAPTURE(seed);

@@ -159,7 +159,7 @@ void ShareGroups::on_alter_offsets(RequestId request, const messages::AlterShare
   using Response = AlterShareGroupOffsetsResponse;
   const std::string_view id = what.group_id.view();
   if (defer(id, [this, request, what] { on_alter_offsets(request, what); })) return;
-  const ShareGroup* group = find(id);
+  ShareGroup* group = find(id);
   if (group == nullptr && book_.find(id) != nullptr)
     return book_.answer(request, response_to<Response>(missing_group(book_, id, "share")));
   if (group != nullptr && !group->is_empty()) return book_.answer(request, response_to<Response>(not_empty()));
@@ -184,6 +184,9 @@ void ShareGroups::on_alter_offsets(RequestId request, const messages::AlterShare
   }
   if (offsets.empty()) return book_.answer(request, std::move(response));
 
+  // In the epoch of the stored state, the share coordinator would take offset -1 for a retry and ignore it.
+  const auto is_unset = [](const auto& entry) { return entry.second == no_offset; };
+  if (group != nullptr && std::ranges::any_of(offsets, is_unset)) begin_epoch(*group);
   ShareStateJob job{std::string(id), {}};
   const std::int32_t epoch = (group != nullptr ? group->epochs() : GroupEpochs()).group;
   for (const auto& [partition, offset] : offsets)
