@@ -320,6 +320,22 @@ TEST_CASE("a streams member whose response was lost gets its tasks again") {
   CHECK(a.tasks.size() == 2);
 }
 
+TEST_CASE("a streams member gets its tasks again if the lost response did not change its epoch") {
+  Coordinator node(without_delays());
+  create_counting_topics(node, 2);
+  StreamsClient a{"a"}, b{"b"};
+  a.beat(node);
+  b.beat(node);
+  for (StreamsClient* client : {&a, &b}) {  // a revokes two tasks, then b gets them
+    REQUIRE(StreamsClient::send(node, client->request()).response.member_epoch == client->epoch);
+    client->beat(node);
+    REQUIRE(client->tasks.size() == 2);
+    client->beat(node);
+    CHECK_FALSE(client->beat(node).response.active_tasks.has_value());
+  }
+  CHECK(streams_state(node) == "Stable");
+}
+
 TEST_CASE("the tasks of a member that is gone move to their standbys, and no others move") {
   const std::vector<SubtopologyTasks> subtopologies{{"0", 3, true}};
   const auto before = assign_tasks(std::vector<TaskCandidate>{{"a"}, {"b"}, {"c"}}, subtopologies, 1);

@@ -18,6 +18,14 @@ bool may_own_any(const std::optional<StreamsTasks>& owned, const StreamsTasks& t
   return std::ranges::any_of(tasks, [&](const auto& task) { return !owned || owned->contains(task.first); });
 }
 
+// Tasks are revoked, and released ones granted, without a new epoch. So only the member's report shows that such a
+// response was lost; clients repeat it after every failed heartbeat.
+bool has_missed_tasks(const StreamsMember::Current& current, const std::optional<StreamsTasks>& owned) {
+  if (!owned || current.previous_epoch != current.epoch) return false;
+  const auto is_assigned = [&](const auto& task) { return current.assigned.contains(task.first); };
+  return owned->size() != current.assigned.size() || !std::ranges::all_of(*owned, is_assigned);
+}
+
 // A member first revokes what it must give up. Only then does it reach the target's epoch, and get the tasks that
 // others have released.
 StreamsMember::Current next_tasks(const StreamsGroup& group, const StreamsMember& member, const StreamsTasks& target,
@@ -101,7 +109,7 @@ StreamsGroups::Outcome StreamsGroups::heartbeat(const Caller& caller, const Hear
   response.member_epoch = member.current.epoch;
   response.heartbeat_interval_ms = static_cast<std::int32_t>(settings.times.heartbeat_interval.ms());
   response.status = statuses(group, member, delay);
-  if (needs_tasks || has_changed)
+  if (needs_tasks || has_changed || has_missed_tasks(member.current, admitted->owned))
     list_tasks(member.current.assigned, response.active_tasks.emplace(), response.standby_tasks.emplace(),
                response.warmup_tasks.emplace());
   if ((is_joining || has_changed) && member.details.endpoint) ++group.endpoints_epoch;
