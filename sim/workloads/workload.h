@@ -14,6 +14,7 @@
 #include "checkers/history.h"
 #include "checkers/registers.h"
 #include "checkers/rising.h"
+#include "checkers/share_history.h"
 #include "client/cluster/cluster.h"
 #include "client/consumer/group_coordinator.h"
 #include "foundation/compress/context_shelf.h"
@@ -48,6 +49,22 @@ struct Copying {
   bool verified = false;  // everything was copied
 };
 
+// What the members of the share group and their observer have in common.
+struct Sharing {
+  ShareHistory history;
+  Duration lock_duration;
+  bool is_configured = false;
+  bool is_finished = false;  // no record is left
+};
+
+// The same for the streams group.
+struct Streaming {
+  GroupHistory history;  // of active tasks
+  Duration session;
+  std::uint64_t members = 0;
+  bool is_finished = false;  // every task has its owner
+};
+
 // Shared by the clients of one cluster and by the run that watches them; outlives the world.
 struct Workload {
   History* history = nullptr;
@@ -79,6 +96,8 @@ struct Workload {
   Instant healed;                // when the last fault ended; zero before
   Groups groups;
   Copying copying;
+  Sharing sharing;
+  Streaming streaming;
 };
 
 client::ClusterOptions cluster_options(const Workload& workload, Duration request_timeout);

@@ -14,6 +14,7 @@
 #include "faults/fault_plan.h"
 #include "io/sim/fabric.h"
 #include "workloads/balance_watcher.h"
+#include "workloads/share_and_streams.h"
 #include "workloads/workload.h"
 #include "world/mortal_client.h"
 #include "world/node_host.h"
@@ -169,7 +170,11 @@ void Run::add_cluster(std::uint64_t index) {
   const bool balances = changes.contains("highwater.auto.balance.interval.ms");
   if (balances) changes["highwater.auto.balance"] = "full";
   drawn_ += fmt::format("cores {} ", cores);
-  for (const NodePlace& place : draw_nodes(cluster, changes, index)) {
+  const std::vector<NodePlace> places = draw_nodes(cluster, changes, index);
+  Random group_draws = world_.stream(io::sim::Purpose::workload, 32'000'000 + index);
+  if (scenario_->share_workers.high > 0) draw_share_settings(cluster.workload, changes, group_draws);
+  if (scenario_->streams_members.high > 0) draw_streams_settings(cluster.workload, changes, group_draws);
+  for (const NodePlace& place : places) {
     if (!add_node(cluster, place, changes, cores)) return;
   }
   add_clients(cluster, index);
@@ -358,6 +363,14 @@ void Run::add_administration(ClusterRun& cluster, std::uint64_t index) {
   if (scenario_->copiers.high > 0) {
     add_kind(cluster, index, {"copier", scenario_->copiers, make_copier}, draws, stream);
     add_kind(cluster, index, {"copy verifier", Range{1, 1}, make_copy_verifier}, draws, stream);
+  }
+  if (scenario_->share_workers.high > 0) {
+    add_kind(cluster, index, {"share worker", scenario_->share_workers, make_share_worker}, draws, stream);
+    add_kind(cluster, index, {"share observer", Range{1, 1}, make_share_observer}, draws, stream);
+  }
+  if (scenario_->streams_members.high > 0) {
+    add_kind(cluster, index, {"streams member", scenario_->streams_members, make_streams_member}, draws, stream);
+    add_kind(cluster, index, {"streams observer", Range{1, 1}, make_streams_observer}, draws, stream);
   }
   if (scenario_->transactors.high == 0) return;
   Random transacting = world_.stream(io::sim::Purpose::workload, 9'000'000 + index);

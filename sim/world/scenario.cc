@@ -147,6 +147,8 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"agers", &scenario.agers},
            {"keepers", &scenario.keepers},
            {"members", &scenario.members},
+           {"share_workers", &scenario.share_workers},
+           {"streams_members", &scenario.streams_members},
            {"transactors", &scenario.transactors},
            {"copiers", &scenario.copiers},
            {"electors", &scenario.electors}}};

@@ -99,6 +99,8 @@ struct Scenario {
   Range agers;
   Range keepers;
   Range members;  // of consumer groups
+  Range share_workers;
+  Range streams_members;
   Range transactors;
   Range copiers;
   Range electors;  // more than none: the first controller votes alone, and others join and leave
@@ -113,7 +115,7 @@ struct Scenario {
 
 std::string_view checker_name(Checker checker);
 
-inline constexpr std::size_t scenario_range_count = 26;
+inline constexpr std::size_t scenario_range_count = 28;
 // The words of a scenario file that have one range each.
 using NamedRanges = std::array<std::pair<std::string_view, Range*>, scenario_range_count>;
 NamedRanges ranges_of(Scenario& scenario);
