@@ -16,9 +16,11 @@ import { Quotas } from "./views/quotas";
 import { Reassignments } from "./views/reassignments";
 import { Subject } from "./views/schemas/subject";
 import { Subjects } from "./views/schemas/subjects";
+import { ShareGroup } from "./views/share_group";
 import { Query } from "./views/sql/query";
 import { Source } from "./views/sql/source";
 import { Sql } from "./views/sql/sql";
+import { StreamsGroup } from "./views/streams_group";
 import { Topic } from "./views/topic";
 import { Topics } from "./views/topics";
 import { Users } from "./views/users";
@@ -42,6 +44,8 @@ export const routes: Route[] = [
   { path: "/topics/:name/:tab", view: Topic },
   { path: "/groups", view: Groups, nav: ["Data", "Consumer groups", "group"] },
   { path: "/groups/:id", view: Group },
+  { path: "/share-groups/:id", view: ShareGroup },
+  { path: "/streams-groups/:id", view: StreamsGroup },
   { path: "/schemas", view: Subjects, nav: ["Data", "Schemas", "schema"], needs: "registry" },
   { path: "/schemas/:subject", view: Subject, needs: "registry" },
   { path: "/connectors", view: Connectors, nav: ["Data", "Connectors", "plug"], needs: "connect" },

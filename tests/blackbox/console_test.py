@@ -17,6 +17,7 @@ from pathlib import Path
 from harness import BINARY
 
 import group_client
+import idle_members
 import txn_client
 from clusters import Cluster
 from kafka_wire import Connection, leader_of, record_batch
@@ -82,7 +83,7 @@ class OpenCluster(ConsoleTest):
     def setUpClass(cls):
         metrics = f"http://127.0.0.1:{free_port()}"
         cls.start(Platform(BINARY, {"highwater.http.listeners": metrics, "offsets.topic.num.partitions": "1",
-                                    "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"}),
+                                    "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"} | idle_members.SETTINGS),
                   {"highwater.console.metrics.urls": f"{metrics}/metrics", "highwater.console.metrics.interval.ms": 500})
         cls.port = cls.platform.node.port
 
@@ -208,6 +209,30 @@ class OpenCluster(ConsoleTest):
         self.assertEqual(self.get("/group" + query)["offsets"], [])
         self.call("DELETE", "/group" + query)
         self.get("/group" + query, 404)
+
+    def test_share_groups_and_streams_groups_are_described(self):
+        self.create("jobs")
+        self.write("jobs", 0, [b"a", b"b", b"c"])
+        speaker = group_client.Speaker(self.port, "<i>")
+        self.addCleanup(speaker.close)
+        worker = idle_members.ShareMember(speaker, "queue", "worker", "jobs")
+        member = self.get("/share-group?id=queue")["members"][0]
+        self.assertEqual((member["client_id"], member["assignment"]), ("<i>", ["jobs-0"]))
+        worker.leave()
+        speaker.call(91, 0, {"GroupId": "queue", "Topics": [{"TopicName": "jobs", "Partitions": [{"PartitionIndex": 0, "StartOffset": 1}]}]})
+        self.assertEqual(self.get("/share-group?id=queue")["offsets"],
+                         [{"topic": "jobs", "partition": 0, "offset": 1, "high_watermark": 3, "lag": 2, "members": 0}])
+        self.assertEqual(self.get("/group-lags?search=queue")["groups"], [{"id": "queue", "topics": [{"name": "jobs", "lag": 2}]}])
+
+        thread = idle_members.StreamsMember(speaker, "count", "thread", "jobs")
+        group_client.commit(speaker, "count", {"jobs": {0: 2}}, member=thread.member, epoch=thread.epoch)
+        group = self.get("/streams-group?id=count")
+        self.assertEqual(group["members"][0]["active"], ["0_0", "1_0"])
+        self.assertEqual([(part["sources"], part["changelogs"]) for part in group["subtopologies"]], [(["jobs"], []), ([], ["count-counts-changelog"])])
+        self.assertEqual({row["topic"]: row["lag"] for row in group["offsets"]}, {"jobs": 1, "count-words-repartition": None})
+        self.get("/share-group?id=count", 404)
+        self.call("DELETE", "/group?id=count", status=409)
+        self.call("DELETE", "/group?id=queue")
 
     def test_traffic_is_charted_with_and_without_metrics(self):
         self.create("busy")

@@ -3,17 +3,18 @@ import { KeyboardEvent, useState } from "react";
 import { useResource } from "../api";
 import { includes } from "../format";
 import { href, navigate } from "../router";
+import { groupPath } from "../views/groups";
 import { Modal } from "./dialog";
 
 export function Palette({ views, onClose }: { views: { name: string; to: string }[]; onClose: () => void }) {
   const topics = useResource<{ name: string }[]>("/api/topics").data ?? [];
-  const groups = useResource<{ id: string }[]>("/api/groups").data ?? [];
+  const groups = useResource<{ id: string; type: string }[]>("/api/groups").data ?? [];
   const [search, setSearch] = useState("");
   const [selected, setSelected] = useState(0);
   const found = [
     ...views.map(({ name, to }) => ({ name, kind: "View", to: () => to })),
     ...topics.map(({ name }) => ({ name, kind: "Topic", to: () => href`/topics/${name}` })),
-    ...groups.map(({ id }) => ({ name: id, kind: "Group", to: () => href`/groups/${id}` })),
+    ...groups.map((group) => ({ name: group.id, kind: "Group", to: () => groupPath(group) })),
   ]
     .filter((entry) => includes(entry.name, search))
     .sort((a, b) => Number(b.name === search) - Number(a.name === search))

@@ -17,6 +17,11 @@ interface Lags {
   complete: boolean;
 }
 
+export function groupPath({ id, type }: { id: string; type: string }) {
+  if (type.toLowerCase() === "share") return href`/share-groups/${id}`;
+  return type.toLowerCase() === "streams" ? href`/streams-groups/${id}` : href`/groups/${id}`;
+}
+
 export function GroupState({ state }: { state: string }) {
   const words = state.replace(/\B[A-Z]/g, " $&").toLowerCase();
   return <Badge tone={state === "Stable" ? "good" : state === "Empty" ? "plain" : "warn"}>{words || "unknown"}</Badge>;
@@ -84,8 +89,8 @@ export function GroupTable({ topic }: { topic?: string }) {
               {
                 title: "Group",
                 value: ({ id }) => id,
-                cell: ({ id }) => (
-                  <Link to={href`/groups/${id}`} title={id}>
+                cell: ({ id, type }) => (
+                  <Link to={groupPath({ id, type })} title={id}>
                     {id || "(empty id)"}
                   </Link>
                 ),
@@ -94,7 +99,8 @@ export function GroupTable({ topic }: { topic?: string }) {
               {
                 title: "Type",
                 value: ({ type, protocol }) =>
-                  type.toLowerCase() + (protocol && protocol !== "consumer" ? ` (${protocol})` : ""),
+                  type.toLowerCase() +
+                  (["", "consumer", type.toLowerCase()].includes(protocol) ? "" : ` (${protocol})`),
               },
               { title: "Topics", kind: "wide", value: (group) => group.topics },
               {

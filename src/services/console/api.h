@@ -109,6 +109,7 @@ void add_cluster_routes(Api& api);
 void add_topic_routes(Api& api);
 void add_partition_routes(Api& api);
 void add_group_routes(Api& api);
+void add_share_and_streams_routes(Api& api);
 void add_security_routes(Api& api);
 
 }  // namespace highwater::console

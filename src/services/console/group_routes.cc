@@ -5,6 +5,7 @@
 
 #include "client/admin/groups.h"
 #include "client/admin/offsets.h"
+#include "client/admin/share_groups.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
@@ -43,16 +44,28 @@ Reply get_groups(Call& call) {
   return list;
 }
 
-Json lag_summary(const std::string& group, const OffsetMap& committed, const OffsetMap& ends) {
+using PartitionLags = std::map<admin::Partition, std::optional<std::int64_t>>;
+
+Json lag_summary(const std::string& group, const PartitionLags& partitions) {
   std::map<std::string, std::optional<std::int64_t>> lags;  // unknown if a partition's is
-  for (const auto& [partition, offset] : committed) {
+  for (const auto& [partition, lag] : partitions) {
     auto& sum = lags.try_emplace(partition.topic, 0).first->second;
-    const auto lag = lag_of(committed, ends, partition);
     sum = sum && lag ? std::optional(*sum + *lag) : std::nullopt;
   }
   Json topics = Json::array();
   for (const auto& [topic, lag] : lags) topics.push(Json::object({{"name", topic}, {"lag", json_or_null(lag)}}));
   return Json::object({{"id", group}, {"topics", topics}});
+}
+
+// The broker computes these, because records above the start offset may be acknowledged already.
+Outcome<PartitionLags> share_lags(const Call& call, const std::string& group) {
+  const auto offsets = call.run(fmt::format("Fetching the offsets of group '{}'", group),
+                                admin::list_share_group_offsets(call.client_without_retries(), group));
+  if (!offsets) return std::unexpected(offsets.error());
+  PartitionLags lags;
+  for (const auto& [partition, offset] : *offsets)
+    if (offset.start) lags[partition] = offset.lag;
+  return lags;
 }
 
 // Each group costs a request, so this covers only the first groups that match the search.
@@ -62,9 +75,16 @@ Reply get_group_lags(Call& call) {
   if (!groups) return std::unexpected(groups.error());
   std::map<std::string, OffsetMap> committed;
   admin::Partitions partitions;
+  std::map<std::string, PartitionLags> lags;
   std::size_t matches = 0;
   for (const auto& group : *groups) {
     if (!http::to_lower(group.id).contains(search) || ++matches > groups_with_lag_max) continue;
+    if (http::to_lower(group.type) == "share") {
+      auto found = share_lags(call, group.id);
+      if (!found && found.error().status == 504) return std::unexpected(found.error());
+      if (found) lags[group.id] = std::move(*found);
+      continue;
+    }
     auto offsets = committed_offsets(call, call.client_without_retries(), group.id);
     if (!offsets && offsets.error().status == 504) return std::unexpected(offsets.error());
     if (!offsets) continue;
@@ -72,8 +92,12 @@ Reply get_group_lags(Call& call) {
     committed[group.id] = std::move(*offsets);
   }
   const OffsetMap ends = call.offsets(partitions, kafka::latest);
+  for (const auto& [group, offsets] : committed) {
+    PartitionLags& group_lags = lags[group];
+    for (const auto& [partition, offset] : offsets) group_lags[partition] = lag_of(offsets, ends, partition);
+  }
   Json list = Json::array();
-  for (const auto& [group, offsets] : committed) list.push(lag_summary(group, offsets, ends));
+  for (const auto& [group, group_lags] : lags) list.push(lag_summary(group, group_lags));
   return Json::object({{"groups", list}, {"complete", matches <= groups_with_lag_max}});
 }
 

@@ -26,6 +26,7 @@ class Console final : public services::Service {
     add_topic_routes(api_);
     add_partition_routes(api_);
     add_group_routes(api_);
+    add_share_and_streams_routes(api_);
     add_security_routes(api_);
     add_record_routes(api_, schemas_);
     api_.add("GET", "/session", std::bind_front(&Console::get_session, this));

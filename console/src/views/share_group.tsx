@@ -1,0 +1,43 @@
+import { url, useResource } from "../api";
+import { Stats } from "../components/page";
+import { count, UNKNOWN } from "../format";
+import { Params } from "../router";
+import { GroupPage, knownLag, Member, Members, Names, Position, Positions } from "./group_parts";
+
+interface Details {
+  state: string;
+  assignor: string;
+  coordinator: number;
+  members: (Member & { assignment: string[] })[];
+  offsets: (Position & { members: number })[];
+}
+
+export function ShareGroup({ params: { id } }: { params: Params }) {
+  const resource = useResource<Details>(url`/api/share-group?id=${id}`, 2000);
+  return (
+    <GroupPage id={id} kind="Share group" resource={resource} consequence="loses its acknowledgements.">
+      {(group) => (
+        <>
+          <Stats
+            items={[
+              ["Total lag", knownLag(group.offsets)],
+              ["Members", count(group.members.length)],
+              ["Partitions", count(group.offsets.length)],
+              ["Assignor", group.assignor || UNKNOWN],
+              ["Coordinator", `Broker ${group.coordinator}`],
+            ]}
+          />
+          <Positions
+            rows={group.offsets}
+            offsetTitle="Start offset"
+            more={[{ title: "Members", kind: "number", value: (row) => row.members }]}
+          />
+          <Members
+            rows={group.members}
+            more={[{ title: "Assignment", kind: "wide", cell: (member) => <Names names={member.assignment} /> }]}
+          />
+        </>
+      )}
+    </GroupPage>
+  );
+}

@@ -1,0 +1,82 @@
+import { url, useResource } from "../api";
+import { Card, Empty, Stats } from "../components/page";
+import { Table } from "../components/table";
+import { count, UNKNOWN } from "../format";
+import { Params } from "../router";
+import { GroupPage, knownLag, Member, Members, Names, Position, Positions, TopicLink } from "./group_parts";
+
+interface Subtopology {
+  id: string;
+  sources: string[];
+  repartition_sources: string[];
+  repartition_sinks: string[];
+  changelogs: string[];
+}
+
+interface Details {
+  state: string;
+  coordinator: number;
+  topology_epoch: number;
+  subtopologies: Subtopology[];
+  members: (Member & { process_id: string; active: string[]; standby: string[] })[];
+  offsets: Position[];
+}
+
+export function StreamsGroup({ params: { id } }: { params: Params }) {
+  const resource = useResource<Details>(url`/api/streams-group?id=${id}`, 2000);
+  const consequence = "loses its committed offsets. Its changelog and repartition topics stay.";
+  return (
+    <GroupPage id={id} kind="Streams group" resource={resource} consequence={consequence}>
+      {(group) => (
+        <>
+          <Stats
+            items={[
+              ["Total lag", knownLag(group.offsets)],
+              ["Members", count(group.members.length)],
+              ["Active tasks", count(group.members.reduce((sum, member) => sum + member.active.length, 0))],
+              ["Topology epoch", count(group.topology_epoch)],
+              ["Coordinator", `Broker ${group.coordinator}`],
+            ]}
+          />
+          <Topology subtopologies={group.subtopologies} />
+          <Members
+            rows={group.members}
+            more={[
+              { title: "Process", value: (member) => member.process_id },
+              { title: "Active tasks", kind: "wide", cell: (member) => <Names names={member.active} /> },
+              { title: "Standby tasks", cell: (member) => <Names names={member.standby} /> },
+            ]}
+          />
+          <Positions rows={group.offsets} offsetTitle="Committed" />
+        </>
+      )}
+    </GroupPage>
+  );
+}
+
+const topics = (names: string[]) =>
+  names.length
+    ? names.map((name) => (
+        <div key={name}>
+          <TopicLink name={name} />
+        </div>
+      ))
+    : UNKNOWN;
+
+function Topology({ subtopologies }: { subtopologies: Subtopology[] }) {
+  return (
+    <Card title="Topology">
+      <Table
+        rows={subtopologies}
+        rowKey={(row) => row.id}
+        empty={<Empty title="No topology" />}
+        columns={[
+          { title: "Subtopology", value: (row) => row.id },
+          { title: "Reads", cell: (row) => topics([...row.sources, ...row.repartition_sources]) },
+          { title: "Repartitions to", cell: (row) => topics(row.repartition_sinks) },
+          { title: "Changelogs", kind: "wide", cell: (row) => topics(row.changelogs) },
+        ]}
+      />
+    </Card>
+  );
+}

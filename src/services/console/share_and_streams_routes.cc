@@ -1,0 +1,129 @@
+// Share groups and streams groups. group_routes.cc lists and deletes them.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "client/admin/offsets.h"
+#include "client/admin/share_groups.h"
+#include "client/admin/streams_groups.h"
+#include "services/console/api.h"
+
+namespace highwater::console {
+namespace {
+
+Json share_member_json(const admin::ShareMemberDescription& member) {
+  Json assignment = Json::array();
+  for (const admin::Partition& partition : member.assignment) assignment.push(partition.text());
+  return Json::object(
+      {{"id", member.id}, {"client_id", member.client_id}, {"host", member.host}, {"assignment", assignment}});
+}
+
+Reply get_share_group(Call& call) {
+  const std::string id = call.input.required_query("id");
+  if (call.input.failed()) return call.input.error();
+  const auto group = call.run(fmt::format("Describing group '{}'", id), admin::describe_share_group(call.client(), id));
+  if (!group) return std::unexpected(group.error());
+  const auto starts = call.run(fmt::format("Fetching the offsets of group '{}'", id),
+                               admin::list_share_group_offsets(call.client(), id));
+  if (!starts) return std::unexpected(starts.error());
+
+  Json members = Json::array();
+  std::map<admin::Partition, std::int64_t> readers;
+  for (const auto& member : group->members) {
+    members.push(share_member_json(member));
+    for (const admin::Partition& partition : member.assignment) ++readers[partition];
+  }
+  admin::Partitions partitions;
+  for (const auto& [partition, offset] : *starts) partitions.insert(partition);
+  const auto ends = call.offsets(partitions, kafka::latest);
+  Json offsets = Json::array();
+  for (const auto& [partition, offset] : *starts)
+    offsets.push(Json::object({{"topic", partition.topic},
+                               {"partition", partition.index},
+                               {"offset", json_or_null(offset.start)},
+                               {"high_watermark", offset_json(ends, partition)},
+                               {"lag", json_or_null(offset.lag)},
+                               {"members", readers[partition]}}));
+  return Json::object({{"id", id},
+                       {"state", group->state},
+                       {"assignor", group->assignor},
+                       {"coordinator", group->coordinator},
+                       {"members", members},
+                       {"offsets", offsets}});
+}
+
+// Named as Kafka Streams does: subtopology, underscore, partition.
+Json task_names(const admin::StreamsTasks& tasks) {
+  Json names = Json::array();
+  for (const auto& [subtopology, partitions] : tasks)
+    for (const std::int32_t partition : partitions) names.push(fmt::format("{}_{}", subtopology, partition));
+  return names;
+}
+
+Json streams_member_json(const admin::StreamsMemberDescription& member) {
+  return Json::object({{"id", member.id},
+                       {"client_id", member.client_id},
+                       {"host", member.host},
+                       {"process_id", member.process_id},
+                       {"active", task_names(member.assignment.active)},
+                       {"standby", task_names(member.assignment.standby)}});
+}
+
+Json subtopology_json(const admin::Subtopology& subtopology) {
+  return Json::object({{"id", subtopology.id},
+                       {"sources", json_array(subtopology.sources)},
+                       {"repartition_sources", json_array(subtopology.repartition_sources)},
+                       {"repartition_sinks", json_array(subtopology.repartition_sinks)},
+                       {"changelogs", json_array(subtopology.changelogs)}});
+}
+
+Json streams_offsets_json(const Call& call, const admin::StreamsGroupDescription& group,
+                          const admin::GroupOffsets& committed) {
+  admin::Partitions partitions;
+  for (const auto& [partition, offset] : committed) partitions.insert(partition);
+  for (const auto& member : group.members) partitions.merge(group.input_partitions(member.assignment.active));
+  const auto ends = call.offsets(partitions, kafka::latest);
+  Json offsets = Json::array();
+  for (const admin::Partition& partition : partitions) {
+    std::optional<Offset> offset, lag;
+    if (committed.contains(partition)) offset = committed.at(partition).offset;
+    if (offset && ends.contains(partition)) lag = std::max<Offset>(ends.at(partition) - *offset, 0);
+    offsets.push(Json::object({{"topic", partition.topic},
+                               {"partition", partition.index},
+                               {"offset", json_or_null(offset)},
+                               {"high_watermark", offset_json(ends, partition)},
+                               {"lag", json_or_null(lag)}}));
+  }
+  return offsets;
+}
+
+Reply get_streams_group(Call& call) {
+  const std::string id = call.input.required_query("id");
+  if (call.input.failed()) return call.input.error();
+  const auto group =
+      call.run(fmt::format("Describing group '{}'", id), admin::describe_streams_group(call.client(), id));
+  if (!group) return std::unexpected(group.error());
+  const auto committed = call.run(fmt::format("Fetching the offsets of group '{}'", id),
+                                  admin::list_group_offsets(call.client(), id, client::Stability::any));
+  if (!committed) return std::unexpected(committed.error());
+
+  Json members = Json::array(), subtopologies = Json::array();
+  for (const auto& member : group->members) members.push(streams_member_json(member));
+  for (const auto& subtopology : group->subtopologies) subtopologies.push(subtopology_json(subtopology));
+  return Json::object({{"id", id},
+                       {"state", group->state},
+                       {"coordinator", group->coordinator},
+                       {"topology_epoch", group->topology_epoch},
+                       {"subtopologies", subtopologies},
+                       {"members", members},
+                       {"offsets", streams_offsets_json(call, *group, *committed)}});
+}
+
+}  // namespace
+
+void add_share_and_streams_routes(Api& api) {
+  api.add("GET", "/share-group", get_share_group);
+  api.add("GET", "/streams-group", get_streams_group);
+}
+
+}  // namespace highwater::console
