@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import NodeTest
+from harness import NodeTest, run
 
 from group_client import Speaker
 from servers import Process
@@ -57,6 +57,16 @@ class ClientLibrary(NodeTest):
         consumer = Process([f"{self.place}/built/consume", self.servers, group, topic], log)
         self.addCleanup(consumer.kill)
         return consumer
+
+    def test_a_share_group_works_through_jobs(self) -> None:
+        self.said("administer", "create", "jobs", "1")
+        self.said("produce", "jobs", data="2\nnot a number\n3\n")
+        reset = run("share-groups", "--bootstrap-server", self.servers, "--reset-offsets", "--group", "workers", "--topic", "jobs", "--to-earliest", "--execute")
+        self.assertNotIn("Error", reset.stdout)
+        worker = Process([f"{self.place}/built/work", self.servers, "workers", "jobs"], os.path.join(self.folder, "worker.log"))
+        self.addCleanup(worker.kill)
+        until(PATIENCE, "both results", lambda: worker.lines == ["2\t4", "3\t9"])
+        self.assertEqual(worker.stop(signal.SIGINT), 0)
 
     def test_a_group_reads_what_was_produced_and_goes_on_where_it_stopped(self) -> None:
         self.said("administer", "create", "orders", "3")

@@ -42,6 +42,7 @@ import old_broker as old_brokers  # noqa: E402
 import raised_quorum  # noqa: E402
 import rolling_takeover  # noqa: E402
 import share_queue  # noqa: E402
+import share_tools  # noqa: E402
 import shared_group  # noqa: E402
 import silent_apache  # noqa: E402
 import takeover  # noqa: E402
@@ -290,6 +291,7 @@ def start_beside(arguments, apache, folder):
         started.append(Beside(folder, "balancing", lambda own, log: balancing.run(arguments.binary, apache, own)))
         started.append(Beside(folder, "compacted tables", tables))
         started.append(Beside(folder, "shared group", lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None)))
+        started.append(Beside(folder, "share and streams tools", lambda own, log: share_tools.run(arguments, own, log)))
         started.append(Beside(folder, "SASL logins", lambda own, log: logins.run(arguments.binary, arguments.jars, arguments.classes, own)))
         started.append(Beside(folder, "raised quorums", raised))
         started.append(Beside(folder, "authorization", lambda own, log: mixed_authorization.run(arguments.binary, apache, own)))
