@@ -115,6 +115,9 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
   SegmentScanner scanner(store_.reactor_, segment.log, 0, file_size);
   const char* why = nullptr;
   Offset gap_begin = INT64_MAX;  // of a gap before the last valid batch
+  // The cleaner does not wait for the checkpoint, so in a closed segment the recovery point may lie in any gap.
+  const Segment* following = store_.segment_after(segment.base);
+  const Offset gaps_end = is_compacted() && following != nullptr ? following->base : segment.base;
   while (why == nullptr) {
     auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
@@ -123,8 +126,11 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
       why = damage_of(*batch, segment, store_.end());
       if (why != nullptr) break;
       const log::BatchFacts facts = log::facts_of(*batch);
-      if (log::jumps_over({plan_.recovery_point, is_compacted()}, facts, store_.end())) why = "its offset is too high";
-      if (why != nullptr) break;
+      const Offset expected = std::max({store_.end(), segment.base, plan_.log_start});
+      if (facts.last_offset >= gaps_end && log::jumps_over({plan_.recovery_point, is_compacted()}, facts, expected)) {
+        why = "its offset is too high";
+        break;
+      }
       gap_begin = facts.base_offset > store_.end() ? store_.end() : INT64_MAX;
       segment.note(facts, store_.segment_rules());
       const log::Admission::Applied applied = store_.admission_.apply(facts);

@@ -35,5 +35,37 @@ TEST_CASE("a gap between two segments counts as durable only when what lies behi
   }
 }
 
+// Segment 0 holds the offsets 0, 2 and 3, and the next one begins at 6.
+io::Task<void> write_compacted(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  const std::string value(500, 'x');
+  for (const Offset offset : {0, 2, 3, 6}) {
+    records::BatchOptions options;
+    options.base_offset = offset;
+    p.add(records::single_record_batch(options, {.timestamp = 1000, .value = records::Nullable::of(as_bytes(value))}));
+  }
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+  REQUIRE(p.store.segment_base_of(6) == 6);
+}
+
+template <Offset recovery_point>
+io::Task<void> recover_whole(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(recovery_point));
+  REQUIRE(opened.has_value());
+  CHECK(p.store.end() == 7);
+}
+
+TEST_CASE("a log opens after a crash although compaction removed the batch before its recovery point") {
+  configs::TopicSettings settings = small_segments();
+  settings.cleanup_compact = true;
+  for (const Script recover : {&recover_whole<2>, &recover_whole<4>, &recover_whole<5>}) {
+    Box box;
+    run(box.machine, write_compacted, settings);
+    run(box.machine, recover, settings);
+  }
+}
+
 }  // namespace
 }  // namespace highwater::engine
