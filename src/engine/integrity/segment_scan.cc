@@ -177,7 +177,10 @@ class Scan {
     if (by_length.has_value() && !found.has_value() && range.begin == position_ && !is_last) {
       const auto base = records::load_be<std::int64_t>(header.data());
       const bool has_plausible_base = base >= range.first && base < range.past;
-      if (has_plausible_base && fault != Fault::offset_too_high) range.only_batch = base;
+      // A base offset that has moved into another epoch looks like a wrong epoch.
+      const bool may_have_moved =
+          fault == Fault::leader_epoch && rules_.epochs.epoch_at(range.first) != rules_.epochs.epoch_at(range.past - 1);
+      if (has_plausible_base && fault != Fault::offset_too_high && !may_have_moved) range.only_batch = base;
     }
     add(range);
     distrusted_end_ = by_length.has_value() ? 0 : resume.position + distrusted_bytes;

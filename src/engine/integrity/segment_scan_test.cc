@@ -70,10 +70,10 @@ TEST_CASE("a lookup by time fails at a damaged batch instead of returning a wron
   run(box.machine, look_up_in_damaged_log);
 }
 
-std::vector<std::uint8_t> batch_at(Offset offset, ByteView value) {
+std::vector<std::uint8_t> batch_at(Offset offset, ByteView value, Epoch epoch = 0) {
   records::BatchOptions options;
   options.base_offset = offset;
-  options.leader_epoch = 0;
+  options.leader_epoch = epoch;
   records::NewRecord record;
   record.value = records::Nullable::of(value);
   return records::single_record_batch(options, record);
@@ -95,6 +95,25 @@ io::Task<void> hide_batch_in_value(StoreProgram& p) {
 TEST_CASE("a batch inside the value of a damaged record does not become part of the log") {
   Box box;
   run(box.machine, hide_batch_in_value);
+}
+
+io::Task<void> move_batch_into_earlier_epoch(StoreProgram& p) {
+  co_await open_empty(p);
+  p.add(batch_at(0, as_bytes("v"), 0));
+  p.add(batch_at(12, as_bytes("v"), 1));
+  p.add(batch_at(13, as_bytes("v"), 1));
+  (void)co_await p.store.flush();
+  p.disk.flip_bit(first_segment, small_batch + 7, 3);  // 12 becomes 4
+  const ScanReport report = co_await scan_first(p);
+  REQUIRE(report.damage.size() == 1);
+  CHECK(report.damage.front().fault == Fault::leader_epoch);
+  CHECK_FALSE(report.damage.front().only_batch.has_value());
+}
+
+// The repair would ask for the batch at the wrong offset, find it compacted away, and drop ours.
+TEST_CASE("a base offset that moved within a gap into another epoch does not identify its batch") {
+  Box box;
+  run(box.machine, move_batch_into_earlier_epoch);
 }
 
 TEST_CASE("a read ends before a batch whose offset follows a gap and is not confirmed") {

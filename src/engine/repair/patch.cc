@@ -38,6 +38,7 @@ Result<std::vector<Slice>> Patch::take(const Slice& fetched, Offset high_waterma
     if (facts.base_offset >= range_.past || !is_ours) continue;
     taken.push_back(fetched.part(batch->position, batch->bytes.size()));
     bytes_ += batch->bytes.size();
+    note_transaction(facts);
     if (facts.leader_epoch >= 0 && (epochs_.empty() || epochs_.back().epoch != facts.leader_epoch))
       epochs_.push_back({facts.leader_epoch, facts.base_offset});
   }
@@ -50,6 +51,19 @@ Result<std::vector<Slice>> Patch::take(const Slice& fetched, Offset high_waterma
 bool Patch::fills_range(const BatchRules& rules) const {
   if (range_.fault == Fault::missing && bytes_ == 0) return false;
   return rules.is_compacted || !has_gaps_ || bytes_ == range_.end - range_.begin;
+}
+
+void Patch::note_transaction(const log::BatchFacts& batch) {
+  if (batch.kind == log::BatchKind::data && batch.scope == log::BatchScope::transactional)
+    undecided_.insert(batch.producer_id);
+  if (batch.marker.has_value() && undecided_.erase(batch.producer_id) != 0)
+    has_aborted_ = has_aborted_ || batch.marker->outcome == log::TxnOutcome::abort;
+}
+
+// A peer that still has aborted records has never compacted there, so it has more bytes than we had.
+bool Patch::may_restore_aborted(const BatchRules& rules) const {
+  const bool has_extra_batches = !range_.only_batch.has_value() && bytes_ > range_.end - range_.begin;
+  return rules.is_compacted && has_extra_batches && (has_aborted_ || !undecided_.empty());
 }
 
 std::optional<log::EpochCache> corrected_epochs(const log::EpochCache& known, const Patch& patch) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -34,8 +35,12 @@ class Patch {
 
   // A log that is not compacted must get every offset back, or exactly the bytes that it had.
   bool fills_range(const BatchRules& rules) const;
+  // Whether the peer has compacted less and supplied records of a transaction that is not known to be committed. Our
+  // index may have forgotten that it was aborted, and readers would then get them.
+  bool may_restore_aborted(const BatchRules& rules) const;
 
  private:
+  void note_transaction(const log::BatchFacts& batch);
   Result<void> check(const records::RawBatch& batch, const BatchRules& rules) const;
 
   DamagedRange range_;
@@ -44,6 +49,8 @@ class Patch {
   Offset taken_end_;  // one past the last batch taken
   std::uint64_t bytes_ = 0;
   bool has_gaps_ = false;
+  bool has_aborted_ = false;
+  std::set<ProducerId> undecided_;
   std::vector<log::EpochEntry> epochs_;
 };
 

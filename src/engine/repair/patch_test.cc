@@ -10,12 +10,14 @@ namespace {
 constexpr std::size_t batch_bytes = 69;
 constexpr Offset committed = 100;
 
-Slice batches_at(std::initializer_list<Offset> offsets, Epoch epoch = 1) {
+Slice batches_at(std::initializer_list<Offset> offsets, Epoch epoch = 1, bool is_transactional = false) {
   std::vector<std::uint8_t> bytes;
   for (const Offset offset : offsets) {
     records::BatchOptions options;
     options.base_offset = offset;
     options.leader_epoch = epoch;
+    options.transactional = is_transactional;
+    if (is_transactional) options.producer_id = 7;
     records::NewRecord record;
     record.value = records::Nullable::of(as_bytes("v"));
     for (const std::uint8_t byte : records::single_record_batch(options, record)) bytes.push_back(byte);
@@ -56,6 +58,18 @@ TEST_CASE("a compacted log gets back only the batch that it had") {
   Patch overwritten = three_offsets(11);
   CHECK(overwritten.take(batches_at({40}), committed, compacted).value().empty());
   CHECK(overwritten.is_complete());
+}
+
+TEST_CASE("a peer that has compacted less does not bring back records that may be aborted") {
+  const BatchRules compacted{.is_compacted = true};
+  const auto may_restore = [&](const Slice& fetched) {
+    Patch patch({.end = 2 * batch_bytes, .first = 10, .past = 13}, 0, Patch::End::fixed);
+    REQUIRE(patch.take(fetched, committed, compacted).has_value());
+    return patch.may_restore_aborted(compacted);
+  };
+  CHECK(may_restore(batches_at({10, 11, 12}, 1, true)));
+  CHECK_FALSE(may_restore(batches_at({10, 12}, 1, true)));
+  CHECK_FALSE(may_restore(batches_at({10, 11, 12})));
 }
 
 TEST_CASE("the epochs of a patch correct the cache") {

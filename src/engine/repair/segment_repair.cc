@@ -129,6 +129,8 @@ io::Task<void> SegmentRepair::fetch_range(DamagedRange range) {
     problem_ = std::move(problems);
   } else if (!patch.fills_range(target_.rules)) {
     problem_ = "the other replicas lack some of the offsets";
+  } else if (target_.is_open() && patch.may_restore_aborted(target_.rules)) {
+    problem_ = "the other replica has not compacted the transactions there yet";
   } else {
     patches_.push_back({std::move(patch), position});
   }
