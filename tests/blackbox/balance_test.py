@@ -8,7 +8,7 @@ from pathlib import Path
 from doc_runner import DocTest
 from harness import BINARY
 
-from balance_lab import Lab, poll
+from balance_lab import TOPIC, Lab, poll
 from clusters import CONTROLLER
 
 PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
@@ -89,6 +89,23 @@ class Balance(DocTest):
         lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
                  "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
         poll("the end of the throttle", lambda: not lab.throttles())
+
+    def test_a_list_that_an_operator_sets_during_a_run_outlasts_it(self):
+        lab = self.lab(10)
+        lab.add_brokers(4)
+        own = "leader.replication.throttled.replicas=999:1"
+        command = [BINARY, "balance", "-b", lab.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
+            try:
+                poll("moves", lambda: any(4 in each.replicas for each in lab.placements()))
+                lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", own)
+                lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
+                         "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+                poll("the end of the run", lambda: run.poll() is not None)
+            finally:
+                run.kill()
+        self.assertEqual(run.returncode, 0)
+        poll("the end of the throttle", lambda: lab.throttles() == [own])
 
 
 if __name__ == "__main__":

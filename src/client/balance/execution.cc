@@ -17,6 +17,12 @@ constexpr std::size_t elections_per_request = 1000;
 
 admin::Partition key_of(const PartitionName& name) { return {name.topic, name.index}; }
 
+std::set<std::string> topics_of(const std::vector<Move>& moves) {
+  std::set<std::string> topics;
+  for (const Move& move : moves) topics.insert(move.partition.topic);
+  return topics;
+}
+
 std::unexpected<admin::Error> changed_by_others(const PartitionName& partition) {
   return std::unexpected(admin::Error{
       .cause = client::ClientError::of(api::ErrorCode::invalid_replica_assignment),
@@ -106,11 +112,17 @@ io::Task<admin::Status> Execution::edit(ConfigEdits edits) {
 // At the first call this removes what an interrupted run has left.
 io::Task<admin::Status> Execution::release() {
   if (!configs_) {
-    std::set<std::string> topics;
-    for (const Move& move : remaining_) topics.insert(move.partition.topic);
-    auto read = co_await read_throttles(client_, std::move(topics));
+    auto read = co_await read_throttles(client_, topics_of(remaining_));
     if (!read) co_return std::unexpected(read.error());
     configs_ = std::move(*read);
+  }
+  if (const auto marked = marked_partitions(configs_->cluster); !batch_.empty() && !marked.empty()) {
+    // An operator may have changed the lists during the batch. A broker that does not show its marks yet is ignored.
+    auto read = co_await read_throttles(client_, topics_of(remaining_));
+    if (read && marked_partitions(read->cluster) == marked) {
+      read->apply(throttle_edits(*read, batch_, throttle_, Owner::manual));
+      configs_ = std::move(*read);
+    }
   }
   auto status = co_await edit(release_edits(*configs_));
   co_return status;
