@@ -13,6 +13,7 @@ using api::ErrorCode;
 
 // Stored offsets come from a peer. Below this bound no sum of offsets and counts overflows.
 constexpr Offset offset_max = Offset{1} << 62;
+constexpr Duration archive_retry_pause = Duration::from_seconds(1);
 
 bool is_terminal(std::int8_t stored_state) {
   return stored_state == share_state::acknowledged || stored_state == share_state::archived;
@@ -176,12 +177,15 @@ void SharePartition::write_succeeded() {
 void SharePartition::write_failed(Instant now) {
   for (const share_state::Batch& batch : std::exchange(being_written_, {})) {
     for_each_between(batch.first, batch.last, [&](Offset first, Range& range) {
-      if (range.lock_expiry <= now) return settle(first, range, state_after_release(range));
+      if (range.lock_expiry <= now) {
+        if (state_after_release(range) == share_state::available) return settle(first, range, share_state::available);
+        // The start offset must not pass it yet: acknowledgements below that are confirmed without a write.
+        range.lock_expiry = now + archive_retry_pause;
+      }
       range.state = State::acquired;
       next_expiry_ = std::min(next_expiry_, range.lock_expiry);
     });
   }
-  advance_start();
 }
 
 }  // namespace highwater::share

@@ -92,6 +92,20 @@ TEST_CASE("records return to their holder when the write fails") {
   CHECK(queue.state.start() == 10);
 }
 
+TEST_CASE("a record is given up only when that is stored, so a late acknowledgement is never confirmed in vain") {
+  Queue queue({}, {{0, 0, share_state::available, 4}});
+  REQUIRE(queue.fetch(ann, 1) == Ranges{{0, 0, 5}});
+  queue.now = queue.state.next_expiry();
+  queue.state.expire(queue.now);
+  queue.state.begin_write();
+  queue.state.write_failed(queue.now);
+  REQUIRE(queue.state.start() == 0);
+  CHECK(queue.state.next_expiry() > queue.now);
+  CHECK(queue.state.expire(queue.state.next_expiry()) == 1);
+  CHECK(queue.write() == Stored{{0, 0, share_state::archived, 5}});
+  CHECK(queue.state.start() == 1);
+}
+
 TEST_CASE("a lock expires unless it is renewed") {
   Queue queue;
   queue.fetch(ann, 10);
