@@ -86,6 +86,7 @@ class Balance(DocTest):
             finally:
                 run.kill()
         self.assertIn("follower.replication.throttled.rate=1024", lab.throttles())
+        self.assertIn("Reassignments in progress", lab.balance().stdout)
         lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
                  "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
         poll("the end of the throttle", lambda: not lab.throttles())

@@ -101,6 +101,8 @@ Result<Plan> make_plan(const Cluster& cluster, std::int32_t disk_percent_max) {
   if (cluster.hidden_topics > 0)
     plan.notes.push_back(
         fmt::format("Topics that you may not describe stay where they are: {}.", cluster.hidden_topics));
+  if (const auto moving = std::ranges::count(cluster.partitions, Mobility::moving, &Partition::mobility); moving > 0)
+    plan.notes.push_back(fmt::format("Reassignments in progress, which are shown as finished: {}.", moving));
   const bool is_complete = std::ranges::none_of(layout.nodes(), is_awaited);
   plan.obstacle = empty_leaving_brokers(layout);
   if (is_complete) {

@@ -187,6 +187,8 @@ TEST_CASE("what is kept and does nothing yet is named") {
                             {"nobody.knows", "1"},      {"producer.id.expiration.ms", "5"}};
   CHECK(waiting_settings(Scope::broker, broker) ==
         std::vector<std::string>{"log.local.retention.ms", "nobody.knows", "producer.id.expiration.ms"});
+  const ConfigMap marks = {{"highwater.throttled.next", "manual"}};
+  CHECK(waiting_settings(Scope::broker, marks).empty());
 }
 
 }  // namespace highwater::configs

@@ -7,6 +7,8 @@ namespace highwater::configs {
 namespace {
 
 bool acts(Scope scope, std::string_view name, std::string_view value) {
+  // The marks of machines/balance/throttle.h.
+  if (scope == Scope::broker && name.starts_with("highwater.throttled.")) return true;
   const ConfigKey* key = find_config(scope, name);
   if (key == nullptr) return false;
   if (is_default(*key, value)) return true;

@@ -120,7 +120,7 @@ Outcome<void> wait_for_running_moves(Session& session) {
   if (balance::marks_in(configs->cluster).empty())
     return terse(fmt::format("{} is being reassigned. Wait for that or cancel it; nothing was moved.",
                              running->begin()->first.text()));
-  complain("Waiting for the reassignments in progress: {}.\n", running->size());
+  complain("Waiting for the reassignments in progress, which keep their throttle: {}.\n", running->size());
   const auto claimed =
       session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), balance::claim_edits()));
   if (!claimed) return claimed;
