@@ -134,6 +134,8 @@ std::string_view why_no_effect(const SettingReader& reader, std::string_view key
 
 std::optional<std::string> unknown_setting(std::string_view key) {
   if (is_security_key(key) || find_setting_key(key) != nullptr) return std::nullopt;
+  if (key.starts_with("share.") && !key.starts_with("share.acq") && !key.starts_with("share.ack"))
+    return fmt::format("{} is no client setting. Set it for the group with kafka-configs --alter --group", key);
   NearestWord nearest(key);
   for (const SettingKey& known : setting_keys) nearest.offer(known.name);
   return nearest.found().empty() ? fmt::format("No client of Kafka has a setting {}", key)

@@ -13,6 +13,7 @@ TEST_CASE("a setting that is unknown or has no effect is named, without its valu
     CHECK(warnings[0].contains(key));
     CHECK_FALSE(warnings[0].contains("secret"));
   }
+  CHECK(unknown_setting("share.auto.offset.reset").value().contains("kafka-configs"));
   CHECK(unknown_setting("lingr.ms").value().contains("linger.ms"));
   CHECK(setting_warnings({{"retries", "0"}, {"enable.idempotence", "true"}}).size() == 1);
   CHECK(setting_warnings({{"group.id", "\"g\""}}).size() == 1);
