@@ -86,7 +86,9 @@ class Auditor : public io::sim::Program {
     Offset next = 0;
     consumer.assign(place.topic, place.partition, 0);
     int idle = 0;
-    while (consumer.position(place.topic, place.partition) < end && idle < attempts_max) {
+    // A former leader that was cut off may still report its old end.
+    const Offset until = std::max(known, end);
+    while (consumer.position(place.topic, place.partition) < until && idle < attempts_max) {
       const client::FetchResult result = co_await consumer.poll();
       const std::size_t before = records.size();
       for (const auto& fetched : result.fetched) {
@@ -98,9 +100,10 @@ class Auditor : public io::sim::Program {
         }
       }
       idle = records.size() == before ? idle + 1 : 0;
+      if (idle > 1) co_await wait_a_little();
     }
     if (idle == attempts_max) give_up(fmt::format("{}-{} cannot be read to its end", place.topic, place.partition));
-    workload_->history->check_final(place, records, std::max(known, end));
+    workload_->history->check_final(place, records, until);
   }
 
   // A fetch is parked at the end; a record that is then acknowledged has to wake it, long before its time is over.
