@@ -97,18 +97,25 @@ std::set<std::string> names_of(const Catalog& catalog) {
 }
 
 Outcome<void> reach_leaders(Session& session, const std::string& topic) {
+  Outcome<void> reached;
+  std::set<NodeId> tried;
+  bool is_last = false;
   for (Attempts attempts(session.reactor(), leader_time_max);;) {
     const Outcome<Catalog> catalog = ask_catalog(session, {topic});
+    if (!catalog && is_last) return reached;
     if (!catalog) return std::unexpected(catalog.error());
     std::set<NodeId> leaders;
     for (const auto& [name, facts] : catalog->topics)
       for (const auto& [index, leader] : facts.leaders) leaders.insert(leader);
     leaders.erase(no_node);
-    Outcome<void> reached;
+    if (is_last && leaders == tried) return reached;
+    reached = Outcome<void>();
     for (const NodeId leader : leaders)
       if (reached) reached = session.reach(leader);
-    // Another one may lead soon.
-    if (reached || !attempts.again()) return reached;
+    if (reached || is_last) return reached;
+    // Another one may lead soon. A frozen leader uses up all the time, and has been replaced by then.
+    is_last = !attempts.again();
+    tried = leaders;
   }
 }
 
