@@ -2,6 +2,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
+#include <optional>
 
 #include "engine/storage/file_names.h"
 #include "engine/storage/log_store.h"
@@ -13,6 +15,54 @@ namespace highwater::engine {
 
 using io::IoError;
 using io::IoStatus;
+
+namespace {
+
+struct CutPoint {
+  struct Batch {
+    std::uint64_t position = 0;
+    Offset base = 0;
+    Offset end = 0;
+  };
+  Offset last_end = 0;  // of the last batch that stays
+  std::optional<Batch> first_cut;
+};
+
+// No checksum covers a base offset. A batch that follows a gap and overlaps its successor has a damaged one, and really
+// ends where the successor begins. If that is below the cut, the batch stays for repair: cutting it would leave a hole.
+void confirm_cut(CutPoint& point, Offset successor_base, Offset end_offset) {
+  CutPoint::Batch& batch = *point.first_cut;
+  if (batch.base <= point.last_end || batch.end <= successor_base || successor_base <= point.last_end) return;
+  batch.base = std::max(point.last_end, successor_base - (batch.end - batch.base));
+  if (successor_base > end_offset) return;
+  point.last_end = successor_base;
+  point.first_cut.reset();
+}
+
+// Finds the first batch that reaches `end_offset` in a segment with the offsets from `base` up to `segment_end`.
+io::Task<io::IoResult<CutPoint>> find_cut(SegmentScanner& scanner, Offset base, Offset segment_end, Offset end_offset) {
+  CutPoint point{.last_end = base};
+  for (;;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(more.error());
+    if (!*more) break;
+    while (const auto batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      if (point.first_cut.has_value()) confirm_cut(point, facts.base_offset, end_offset);
+      if (point.first_cut.has_value()) co_return point;
+      const Offset after = std::min(facts.last_offset, std::numeric_limits<Offset>::max() - 1) + 1;
+      if (after <= end_offset) {
+        point.last_end = after;
+      } else {
+        point.first_cut = {scanner.batch_position(), facts.base_offset, after};
+      }
+    }
+  }
+  if (point.first_cut.has_value()) confirm_cut(point, segment_end, end_offset);
+  co_return point;
+}
+
+}  // namespace
 
 // The active segment ends at `position`, where the batch at `end` began, also after a power cut; the producers are as
 // they were then.
@@ -134,7 +184,9 @@ io::Task<Result<void, StoreError>> LogStore::truncate_to(Offset end_offset) {
 io::Task<io::IoResult<Offset>> LogStore::cut_whole(Offset end_offset) {
   ++cuts_;
   std::vector<std::string> paths;
+  Offset active_end = end();
   while (segments_.size() > 1 && segments_.back()->base >= end_offset) {
+    active_end = segments_.back()->base;
     retire(std::move(segments_.back()), paths);
     segments_.pop_back();
   }
@@ -147,32 +199,20 @@ io::Task<io::IoResult<Offset>> LogStore::cut_whole(Offset end_offset) {
   co_await remove_files(std::move(paths));
   auto gone = co_await shared_.files.sync_directory(directory_);
   if (!gone.has_value()) co_return std::unexpected(gone.error());
+  CutPoint point{.last_end = active.base};
   std::uint64_t position = 0;
-  Offset last_end = active.base;
   if (end_offset > active.base) {
     SegmentScanner scanner(reactor_, active.log, active.offsets.lookup(end_offset - 1).position, active.written);
-    position = active.written;
-    for (bool searching = true; searching;) {
-      auto more = co_await scanner.load();
-      if (!more.has_value()) co_return std::unexpected(more.error());
-      if (!*more) break;
-      while (const auto batch = scanner.next()) {
-        const log::BatchFacts facts = log::facts_of(*batch);
-        if (facts.last_offset < end_offset) {
-          last_end = facts.last_offset + 1;
-          continue;
-        }
-        position = scanner.batch_position();
-        // Only whole batches stay, and the log ends where they do.
-        end_offset = std::max(std::min(end_offset, facts.base_offset), start());
-        searching = false;
-        break;
-      }
-    }
+    auto found = co_await find_cut(scanner, active.base, active_end, end_offset);
+    if (!found.has_value()) co_return std::unexpected(found.error());
+    point = *found;
+    position = point.first_cut.has_value() ? point.first_cut->position : active.written;
+    // Only whole batches stay, and the log ends where they do.
+    if (point.first_cut.has_value()) end_offset = std::max(std::min(end_offset, point.first_cut->base), start());
   }
   auto cut = co_await cut_active(end_offset, position);
   if (!cut.has_value()) co_return std::unexpected(cut.error());
-  co_return last_end;
+  co_return point.last_end;
 }
 
 io::Task<Result<void, StoreError>> LogStore::restart_at(Offset offset) {

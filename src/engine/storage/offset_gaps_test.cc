@@ -35,6 +35,30 @@ TEST_CASE("a gap between two segments counts as durable only when what lies behi
   }
 }
 
+// Five batches fit into a segment, so batch 4 is the last of its file.
+template <std::uint64_t damaged>
+io::Task<void> truncate_behind_damage(StoreProgram& p) {
+  constexpr const char* path = "/log/00000000000000000000.log";
+  constexpr std::uint64_t batch_bytes = 370;
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  p.append(8);
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+  REQUIRE(p.disk.flip_bit(path, damaged * batch_bytes + 6, 0));
+  auto cut = co_await p.store.truncate_to(damaged + 1);
+  REQUIRE(cut.has_value());
+  CHECK(p.store.end() == damaged + 1);
+  CHECK(p.disk.content(path)->size() == (damaged + 1) * batch_bytes);
+}
+
+TEST_CASE("truncation keeps an earlier batch whose base offset was damaged upwards") {
+  for (const Script script : {&truncate_behind_damage<0>, &truncate_behind_damage<2>, &truncate_behind_damage<4>}) {
+    Box box;
+    run(box.machine, script);
+  }
+}
+
 // Segment 0 holds the offsets 0, 2 and 3, and the next one begins at 6.
 io::Task<void> write_compacted(StoreProgram& p) {
   auto opened = co_await p.store.open(unclean(0));
