@@ -20,6 +20,9 @@ namespace highwater::engine {
 
 namespace {
 
+constexpr int unfence_attempts = 20;
+constexpr Duration unfence_pause = Duration::from_ms(250);
+
 using api::ErrorCode;
 
 // Short delays, for steps that are expected to succeed soon.
@@ -64,6 +67,7 @@ struct BrokerLifecycle::State {
   bool is_silent() const { return reactor.now() - last_heard >= times.session_timeout; }
   io::Task<void> heartbeats();
   io::Task<void> watch_fencing();
+  bool is_fenced_in_metadata() const;
   void report_directories();
   io::Task<void> expect_offline_reported(std::size_t count);
 
@@ -181,18 +185,26 @@ io::Task<void> BrokerLifecycle::State::heartbeats() {
 io::Task<void> BrokerLifecycle::State::watch_fencing() {
   bool was_fenced = true;
   while (target == Target::serve) {
-    const metadata::BrokerImage* own = images.image()->find_broker(identity.id);
-    const bool is_fenced = own == nullptr || own->epoch != epoch || own->fenced;
+    const bool is_fenced = is_fenced_in_metadata();
     const bool newly_fenced = is_fenced && !was_fenced;
     was_fenced = is_fenced;
     if (newly_fenced) {
       log.info("The controller has fenced this broker; asking to be unfenced");
-      co_await send_heartbeat();
+      // The metadata need not show the unfenced state at all if the broker is fenced again at once.
+      for (int left = unfence_attempts; left > 0 && target == Target::serve && is_fenced_in_metadata(); --left) {
+        co_await send_heartbeat();
+        co_await reactor.sleep_until(reactor.now() + unfence_pause);
+      }
     } else {
       auto applied = images.wait_applied(images.applied() + 1);
       co_await std::move(applied);
     }
   }
+}
+
+bool BrokerLifecycle::State::is_fenced_in_metadata() const {
+  const metadata::BrokerImage* own = images.image()->find_broker(identity.id);
+  return own == nullptr || own->epoch != epoch || own->fenced;
 }
 
 BrokerLifecycle::BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times)
