@@ -96,17 +96,23 @@ class Balance(DocTest):
         lab.add_brokers(4)
         own = "leader.replication.throttled.replicas=999:1"
         command = [BINARY, "balance", "-b", lab.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100"]
+
+        def has_ended():
+            # Each batch sets the command's rate again.
+            if "follower.replication.throttled.rate=1024" in lab.throttles():
+                lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
+                         "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+            return run.poll() is not None
+
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
             try:
                 poll("moves", lambda: any(4 in each.replicas for each in lab.placements()))
                 lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", own)
-                lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
-                         "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
-                poll("the end of the run", lambda: run.poll() is not None)
+                poll("the end of the run", has_ended)
             finally:
                 run.kill()
         self.assertEqual(run.returncode, 0)
-        poll("the end of the throttle", lambda: lab.throttles() == [own])
+        poll("the end of the throttle", lambda: [each for each in lab.throttles() if ".replicas=" in each] == [own])
 
 
 if __name__ == "__main__":

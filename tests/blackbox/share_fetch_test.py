@@ -118,6 +118,8 @@ class ShareFetch(NodeTest):
         self.produce(1)
         ann, bob, cat = self.session("ann"), self.session("bob"), self.session("cat")
         self.assertEqual(ann.take(), [(0, 9, 1)])
+        # Without any member, the state would be loaded again, with other ranges.
+        self.assertEqual(acquired_in(cat.fetch(MaxWaitMs=0)), [])
         self.assertEqual(ann.acknowledge((0, 9, RENEW), IsRenewAck=True), 0)
         bob.send_fetch()
         self.assertEqual(ann.acknowledge((0, 4, ACCEPT), ShareSessionEpoch=-1), 0)
