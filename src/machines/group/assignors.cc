@@ -58,8 +58,11 @@ Assignments assign_ranges(const AssignmentTask& task) {
       if (!range.empty()) partitions.emplace_hint(partitions.end(), topic_id, std::move(range));
     }
     const auto& before = task.members[member].assigned;
-    assignments[member] =
-        before != nullptr && *before == partitions ? before : std::make_shared<const Partitions>(std::move(partitions));
+    if (before != nullptr && *before == partitions) {
+      assignments[member] = before;
+    } else {
+      assignments[member] = std::make_shared<const Partitions>(std::move(partitions));
+    }
   }
   return assignments;
 }

@@ -93,9 +93,11 @@ class Board {
     Assignments assignments;
     for (std::size_t member = 0; member < owned.size(); ++member) {
       const auto& before = task_.members[member].assigned;
-      assignments.push_back(before != nullptr && *before == owned[member]
-                                ? before
-                                : std::make_shared<const Partitions>(std::move(owned[member])));
+      if (before != nullptr && *before == owned[member]) {
+        assignments.push_back(before);
+      } else {
+        assignments.push_back(std::make_shared<const Partitions>(std::move(owned[member])));
+      }
     }
     return assignments;
   }
