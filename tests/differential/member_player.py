@@ -68,6 +68,8 @@ class MemberPlayer:
                 self.random.choice(steps)()
         except (RuntimeError, OSError) as trouble:
             outcome.trouble = str(trouble)
+        if outcome.differences and self.is_wanted_difference():
+            outcome.differences = []
         return outcome
 
     def compare(self, key, version, value, responses, ignored=()):
@@ -167,3 +169,9 @@ class MemberPlayer:
             (15, 6, {"Groups": [group]}),
             (69, 1, {"GroupIds": [group]}),
             (42, 2, {"GroupsNames": [group]})]))
+
+    def is_wanted_difference(self):
+        """Apache cannot delete a share group after a request to alter the offset of a partition that does not exist."""
+        refused = any(request.key == ALTER_SHARE_OFFSETS and partition["ErrorCode"] == 3 for request, response in self.outcome.played
+                      for topic in response.get("Responses") or [] for partition in topic["Partitions"])
+        return refused and self.outcome.played[-1][0].key == 42 and [tuple(each[1:]) for each in self.outcome.differences] == [(-1, 0)]

@@ -185,8 +185,6 @@ WANTED = [
            lambda request, apache, ours, answers: not apache and not ours),
     Wanted(2, r"answer\.Topics.*\.(Offset|Timestamp|LeaderEpoch)", "by time Apache looks into one segment, and finds nothing when the log starts behind the only records in it that are late enough; we look on",
            lambda request, apache, ours, answers: apache == -1 and not request.mangled and request.frame_seed is None and finds_behind_the_start(request, answers)),
-    Wanted(18, r"answer\.(ApiKeys|SupportedFeatures|FinalizedFeatures)\..*", "APIs and features that are not built yet are not advertised",
-           lambda request, apache, ours, answers: ours == "absent"),
     Wanted(None, r"answer\..*", "what is known of a client instance goes with its connection; Apache may throttle it for what came over an earlier one",
            lambda request, apache, ours, answers: request.key in (71, 72) and bool(request.mangled) and answers[0].get("ErrorCode") == 89),
     Wanted(24, r"answer\.Results.*\.ResultsByPartition\[#\]", "of a partition that is named twice Apache tells the same twice, and we once",
