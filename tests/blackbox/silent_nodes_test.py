@@ -3,9 +3,11 @@
 import signal
 import struct
 import unittest
+from contextlib import closing
 
 from harness import BINARY, NodeTest
 from cut_network import CuttableQuorum
+from group_client import Speaker
 from kafka_wire import Connection, string, uvarint
 from leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
 from monitoring import Scrape
@@ -15,7 +17,7 @@ from waiting import PATIENCE, until
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
             "highwater.node.silence.min.ms": "1000", "min.insync.replicas": "2", "highwater.cores": "2"}
-API_VERSIONS, BROKER_HEARTBEAT, INVALID_REQUEST = 18, 63, 42
+LIST_OFFSETS, API_VERSIONS, BROKER_HEARTBEAT, INVALID_REQUEST, OFFSET_NOT_AVAILABLE = 2, 18, 63, 42, 78
 
 
 def call_as(port, client_id, key, version, body):
@@ -87,6 +89,20 @@ class SilentNodes(NodeTest):
         self.check_replaced("deaf", deaf, lambda: quorum.cut(quorum.others(deaf), [deaf]), quorum.heal)
         mute = quorum.others(quorum.leader())[0]
         self.check_replaced("mute", mute, lambda: quorum.cut([mute], quorum.others(mute)), quorum.heal)
+
+    def test_an_isolated_leader_reports_no_outdated_end_offset(self):
+        self.start()
+        isolated = self.quorum.others(self.quorum.leader())[0]
+        self.prepare("orders", isolated)
+        speaker = self.enterContext(closing(Speaker(self.quorum.members[isolated].port)))
+
+        def error():
+            request = {"ReplicaId": -1, "Topics": [{"Name": "orders", "Partitions": [{"CurrentLeaderEpoch": -1, "Timestamp": -1}]}]}
+            return speaker.call(LIST_OFFSETS, 5, request)["Topics"][0]["Partitions"][0]["ErrorCode"]
+
+        until(PATIENCE, "an end offset", lambda: error() == 0)
+        self.quorum.isolate(isolated)
+        until(PATIENCE, "a refusal", lambda: error() == OFFSET_NOT_AVAILABLE)
 
     def test_only_probe_connections_of_a_node_with_detection_see_the_feature(self):
         self.start({1: "broker,controller", 2: "broker", 3: "broker"}, turned_off=3)

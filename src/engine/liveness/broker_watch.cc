@@ -47,7 +47,10 @@ void BrokerWatch::tick() {
   replica::ProbeResults results;
   for (auto& [id, watched] : watched_) {
     const PeerProbe& probe = *watched.probe;
-    if (probe.is(liveness::PeerState::silent)) silent_.push_back({id, watched.epoch});
+    if (probe.is(liveness::PeerState::silent)) {
+      silent_.push_back({id, watched.epoch});
+      results[id] = replica::ProbeResult::silent;
+    }
     if (probe.is(liveness::PeerState::responsive) && !probe.is_refused()) results[id] = replica::ProbeResult::responds;
     if (probe.support() == PeerProbe::Support::unsupported) results[id] = replica::ProbeResult::unsupported;
     log_change(id, watched);

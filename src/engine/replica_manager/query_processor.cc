@@ -35,9 +35,22 @@ io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolat
     results[i] = co_await hosted.partition->find_offset(queries[i], isolation);
     if (results[i].error == ErrorCode::kafka_storage_error && hosted.is_online())
       partitions_.report_suspect(queries[i].partition, no_offset);
+    const bool asks_end = queries[i].timestamp == latest_timestamp && queries[i].replica == no_node;
+    if (asks_end && results[i].error == ErrorCode::none && may_be_replaced(*hosted.partition))
+      results[i] = {.error = ErrorCode::offset_not_available};
     hosted.users.end();
   }
   reply.complete(std::move(results));
+}
+
+// If all other in-sync replicas are silent, this leader may be cut off, and one of them may have taken more records.
+bool QueryProcessor::may_be_replaced(const Partition& partition) const {
+  if (!partition.leads() || partition.leader()->in_sync().size() < 2) return false;
+  return std::ranges::all_of(partition.leader()->in_sync().members(), [&](NodeId id) {
+    const auto probed = probe_results_.find(id);
+    return id == partition.identity().self ||
+           (probed != probe_results_.end() && probed->second == replica::ProbeResult::silent);
+  });
 }
 
 void QueryProcessor::delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply) {

@@ -9,6 +9,7 @@
 #include "engine/partition/queries.h"
 #include "foundation/base/log.h"
 #include "io/reactor.h"
+#include "machines/replica/pulse.h"
 
 namespace highwater::engine {
 
@@ -21,8 +22,10 @@ class QueryProcessor {
   void find_epoch_ends(std::vector<EpochQuery> queries, Reply<std::vector<EpochResult>> reply);
   void describe_producers(std::vector<ProducersQuery> queries, Reply<std::vector<ProducersResult>> reply);
   std::vector<LogDescription> describe_logs() const;
+  void set_probe_results(const replica::ProbeResults& results) { probe_results_ = results; }
 
  private:
+  bool may_be_replaced(const Partition& partition) const;
   io::Task<void> find_all(std::vector<OffsetQuery> queries, Isolation isolation,
                           Reply<std::vector<OffsetResult>> reply);
   io::Task<void> wait_for_followers(DeleteQuery query, DeleteResult& result);
@@ -33,6 +36,7 @@ class QueryProcessor {
   Logger logger_;
   HostedPartitions& partitions_;
   LogDirsProxy& log_dirs_;
+  replica::ProbeResults probe_results_;
   io::TaskGroup tasks_;
 };
 

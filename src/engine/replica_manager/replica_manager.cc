@@ -255,6 +255,7 @@ void ReplicaManager::set_following_listener(FollowingListener* listener) { impl_
 
 void ReplicaManager::set_probe_results(const replica::ProbeResults& results) {
   impl_->followers.set_probe_results(results);
+  impl_->queries.set_probe_results(results);
 }
 
 quota::ReplicationThrottle& ReplicaManager::leader_throttle() { return impl_->reads.leader_throttle(); }

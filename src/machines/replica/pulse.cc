@@ -39,7 +39,7 @@ void Pulse::on_answer(NodeId id, Instant now) {
 bool Pulse::is_overdue(NodeId id, const Broker& broker, Instant now) const {
   const Duration silence = now - broker.answered_at;
   const auto probed = probe_results_.find(id);
-  if (probed == probe_results_.end()) return silence > broker.silence_max;
+  if (probed == probe_results_.end() || probed->second == ProbeResult::silent) return silence > broker.silence_max;
   return probed->second == ProbeResult::responds && silence > silence_max_ * responding_factor;
 }
 

@@ -17,10 +17,11 @@
 
 namespace highwater::replica {
 
-// What this node's probes say of another broker. One without a result does not respond, or is not probed.
+// What this node's probes say of another broker. One without a result refuses connections, or is not probed.
 enum class ProbeResult : std::uint8_t {
   responds,     // so it is slow, as with a slow disk or a long transfer, and gets more time
   unsupported,  // as on Apache Kafka; Kafka's timeouts apply
+  silent,       // frozen or unreachable, unless this node is the one that is cut off
 };
 using ProbeResults = std::map<NodeId, ProbeResult>;
 
