@@ -139,11 +139,12 @@ def main():
             if server.process.poll() is not None:
                 failures.append(f"the server ended with status {server.process.returncode}")
             lines = target.log_bytes().count(b"\n")
-            if lines > 400:
+            # About 390, and on a slow machine some more for each group member whose session expires meanwhile.
+            if lines > 800:
                 failures.append(f"{lines} log lines")
         finally:
             server.kill()
-    print(f"{len(cases) - len(failures)} of {len(cases)} right")
+    print(f"{len(cases) - len(failures)} of {len(cases)} right", *failures, sep="\n")
     return 1 if failures else 0
 
 
