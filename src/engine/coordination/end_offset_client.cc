@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "engine/membership/broker_channel.h"
 #include "link/call.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
@@ -20,11 +21,6 @@ EndOffsetClient::EndOffsetClient(io::Reactor& reactor, const metadata::ImageHand
 
 io::Task<std::vector<OffsetResult>> EndOffsetClient::send(NodeId node, std::vector<Query> queries) {
   std::vector<OffsetResult> results(queries.size(), {.error = api::ErrorCode::network_exception});
-  const metadata::BrokerImage* broker = image_->find_broker(node);
-  const metadata::ListenerImage* place = broker == nullptr ? nullptr : broker->find_listener(listener_);
-  if (place == nullptr) co_return results;
-  peers_.place(node, listener_, {place->host, place->port});
-
   std::map<Query, std::vector<std::size_t>> positions;  // a request must not name a partition twice
   for (std::size_t i = 0; i < queries.size(); ++i) positions[queries[i]].push_back(i);
   messages::ListOffsetsRequest request;
@@ -37,7 +33,7 @@ io::Task<std::vector<OffsetResult>> EndOffsetClient::send(NodeId node, std::vect
     partition.timestamp = latest_timestamp;
   }
 
-  auto channel = co_await peers_.channel(node, listener_);
+  auto channel = co_await broker_channel(peers_, image_, listener_, node);
   if (!channel) co_return results;
   const link::CallOptions options;
   auto response = co_await link::call<messages::ListOffsetsResponse>(*channel, std::move(request), options);

@@ -6,8 +6,8 @@
 #include <array>
 #include <utility>
 
-#include "engine/coordination/broker_channel.h"
 #include "engine/coordination/share_coordinator.h"
+#include "engine/membership/broker_channel.h"
 
 namespace highwater::engine {
 

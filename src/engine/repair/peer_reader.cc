@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/membership/broker_channel.h"
 #include "link/call.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/fetch_request.h"
@@ -86,12 +87,9 @@ io::Task<Result<PeerReader::Fetched>> PeerReader::read(Query query) {
 
 io::Task<Result<PeerReader::Fetched>> PeerReader::fetch(Query query, NodeId as_replica) {
   const metadata::PartitionImage* partition = image_->find_partition(query.id);
-  const metadata::BrokerImage* broker = image_->find_broker(query.peer);
-  const metadata::ListenerImage* place = broker == nullptr ? nullptr : broker->find_listener(listener_);
-  if (partition == nullptr || place == nullptr) co_return failure("its address is unknown");
+  if (partition == nullptr) co_return failure("the partition is deleted");
   FetchRequest request = request_for(query, partition->leader_epoch);
-  peers_.place(query.peer, listener_, {place->host, place->port});
-  const auto channel = co_await peers_.channel(query.peer, listener_);
+  const auto channel = co_await broker_channel(peers_, image_, listener_, query.peer);
   if (!channel.has_value()) co_return failure("it cannot be reached");
   const auto version = (*channel)->version_of(api::ApiKey::fetch, topic_id_version, FetchRequest::highest_version);
   if (!version.has_value()) co_return failure("its Fetch is too old");

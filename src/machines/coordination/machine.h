@@ -1,5 +1,5 @@
-// What the coordination host (engine/coordination) asks of the pure machine behind one internal partition: groups and
-// transactions today, share groups later.
+// What the coordination host (engine/coordination) asks of the pure machine behind one internal partition: groups,
+// transactions or share partitions.
 //
 //   request + state -> records + answers + timers
 //

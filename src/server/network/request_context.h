@@ -45,8 +45,8 @@ struct Peer {
   std::int32_t fetch_session = 0;  // the last one that it used
   bool is_follower = false;        // in its last fetch
   TelemetryClients telemetry;      // that speak through it
-  // Of a broker at the controller: when the connection closes the badge goes, and the controller knows
-  // (BrokerConnections).
+  // Released when the connection closes. That tells the controller of a lost broker (BrokerConnections), and ends the
+  // share sessions of a consumer.
   std::shared_ptr<const void> badge;
   std::shared_ptr<PeerQuotas> quotas;  // null while the cluster has none
   Instant muted_until;                 // no request starts earlier

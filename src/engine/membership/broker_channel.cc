@@ -1,4 +1,4 @@
-#include "engine/coordination/broker_channel.h"
+#include "engine/membership/broker_channel.h"
 
 namespace highwater::engine {
 
