@@ -112,7 +112,7 @@ class Balance(DocTest):
             finally:
                 run.kill()
         self.assertEqual(run.returncode, 0)
-        poll("the end of the throttle", lambda: [each for each in lab.throttles() if ".replicas=" in each] == [own])
+        poll("the end of the throttle", lambda: lab.throttles() == [own])
 
 
 if __name__ == "__main__":

@@ -72,7 +72,7 @@ class DroppedConnections(NodeTest):
         self.relay.drop()
         until(PATIENCE, "the broker being fenced", self.has_fenced)
         self.relay.refusing = False
-        until(PATIENCE, "the broker being unfenced", lambda: self.fencing_changes(2)[-2:] == [FENCED, UNFENCED])
+        until(PATIENCE, "the broker being unfenced", lambda: self.fencing_changes(2) == [UNFENCED, FENCED, UNFENCED])
 
 
 if __name__ == "__main__":

@@ -24,6 +24,9 @@ from waiting import PATIENCE, until  # noqa: E402
 
 MIB = 1 << 20
 
+# How many group members expire depends on the speed of the machine, so the lines about that do not count.
+LINES_PER_EXPIRY = {b"after session timeout expiration": 1, b"the member session expired": 2, b"on heartbeat expiration": 3}
+
 
 class Target:
     """A server as the cases see it."""
@@ -138,9 +141,9 @@ def main():
             failures = run_cases(target, cases)
             if server.process.poll() is not None:
                 failures.append(f"the server ended with status {server.process.returncode}")
-            lines = target.log_bytes().count(b"\n")
-            # About 390, and on a slow machine some more for each group member whose session expires meanwhile.
-            if lines > 800:
+            log = target.log_bytes()
+            lines = log.count(b"\n") - sum(log.count(words) * count for words, count in LINES_PER_EXPIRY.items())
+            if lines > 400:
                 failures.append(f"{lines} log lines")
         finally:
             server.kill()
