@@ -14,11 +14,15 @@ SETTINGS = {"share.coordinator.state.topic.replication.factor": "1", "share.coor
 
 class Member:
     def __init__(self, speaker: Speaker, member: group_members.Member):
-        self.call, self.member = speaker.call, member
+        self.call, self.state, self.member = speaker.call, member, member.name
         find_coordinator(speaker, member.group)
 
+    @property
+    def epoch(self):
+        return self.state.epoch
+
     def beat(self, **changes):
-        response = self.member.beat(self.call, **changes)
+        response = self.state.beat(self.call, **changes)
         assert response["ErrorCode"] == 0, response
 
     def leave(self):
