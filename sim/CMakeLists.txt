@@ -14,10 +14,6 @@ target_include_directories(sim_checked PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(sim_checked PUBLIC client PkgConfig::FMT)
 add_library(sim_world STATIC ${sim_sources})
 target_link_libraries(sim_world PUBLIC sim_checked node client client_balance io_sim PkgConfig::FMT)
-# The time of a run goes into the server, not into the simulated world around it.
-foreach(library sim_checked sim_world)
-  target_compile_options(${library} PRIVATE "$<$<CONFIG:Release>:-O1;-fno-lto>")
-endforeach()
 
 add_executable(sim_test ${sim_tests})
 target_link_libraries(sim_test PRIVATE sim_checked doctest_main)

@@ -1,4 +1,4 @@
-# One set of flags for all that we wrote. Warnings are errors; what the sanitizers are comes from the preset.
+# One set of flags for all that we wrote. The sanitizers come from the preset.
 # ccache serves every worktree of this repository: paths are taken relative to the tree, and a precompiled header is known
 # by its checksum (precompiled.cmake).
 find_program(CCACHE ccache)
@@ -10,19 +10,30 @@ endif()
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include <PCH_HEADER>)
 
 add_compile_options(
-  -pthread -Wall -Wextra -Werror -Wconversion -Wshadow -Wswitch-enum -Wthread-safety -Wno-missing-field-initializers
+  -pthread -Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wthread-safety -Wno-missing-field-initializers
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
-add_link_options(-fuse-ld=lld)
+add_link_options(-fuse-ld=lld -Wl,--build-id=sha1)
 
-# Release objects hold machine code beside their LLVM bitcode. Only the programs that ask for it are optimized again at link
-# time; the many test programs link the machine code, in a fraction of a second each.
-add_compile_options($<$<CONFIG:Release>:-ffat-lto-objects>)
-function(highwater_link_time_optimize)
-  foreach(target ${ARGN})
-    target_link_options(${target} PRIVATE $<$<CONFIG:Release>:-ffat-lto-objects>
-      $<$<CONFIG:Release>:-Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/lto-cache>)
-  endforeach()
-endfunction()
+# Warnings are errors on the toolchain of our gates. A newer compiler or library has warnings that we have not seen.
+cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID)
+set(on_gate_toolchain OFF)
+if("${system};${CMAKE_CXX_COMPILER_ID};${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^debian;12;Clang;19\\.")
+  set(on_gate_toolchain ON)
+endif()
+option(HIGHWATER_WERROR "treat warnings as errors" ${on_gate_toolchain})
+if(HIGHWATER_WERROR)
+  add_compile_options(-Werror)
+endif()
+
+# Debian's default hardening (dpkg-buildflags) and immediate binding. The sanitizers have their own checks.
+if(NOT HIGHWATER_SANITIZE)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection -Wformat -Werror=format-security
+    -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    add_compile_options(-fcf-protection)
+  endif()
+  add_link_options(-Wl,-z,relro,-z,now)
+endif()
 
 option(HIGHWATER_PLANTS "bugs on purpose, for sim/planted.sh only" OFF)
 if(HIGHWATER_PLANTS)

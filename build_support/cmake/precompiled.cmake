@@ -1,35 +1,73 @@
-# Half of an ordinary file's compile time went to headers of the standard library and fmt: they are parsed once, here.
-# Only headers of the system belong in the list, so that an edit of ours never compiles everything anew and ccache can tell
-# two worktrees' precompiled headers to be equal. A file still includes what it uses: tidy looks after that.
-function(highwater_precompile name)
-  add_library(${name} OBJECT ${CMAKE_SOURCE_DIR}/build_support/cmake/empty.cc)
-  target_precompile_headers(${name} PRIVATE
-    <algorithm> <array> <atomic> <bit> <charconv> <chrono> <compare> <coroutine> <cstddef> <cstdint> <cstdio> <cstdlib>
-    <cstring> <deque> <expected> <functional> <iterator> <limits> <map> <memory> <mutex> <optional> <set> <span> <string>
-    <string_view> <system_error> <tuple> <type_traits> <unordered_map> <utility> <variant> <vector> <fmt/format.h>)
-  if(HIGHWATER_UNITY GREATER 0)
-    target_precompile_headers(${name} PRIVATE
-      <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/container/inlined_vector.h> <nlohmann/json.hpp>)
-  endif()
-  target_compile_options(${name} PRIVATE ${ARGN})
-  set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/build_support/cmake/precompile.sh)
-endfunction()
-highwater_precompile(precompiled)
-# Clang refuses a precompiled header that was made with optimization where there is none.
-highwater_precompile(precompiled_plain -O0)
+# Half of a unit's compile time would go to parsing headers and instantiating the classes that they use. Each group of targets
+# shares a precompiled header with what most of them include. A file still includes what it uses: clang-tidy and the preset
+# `dev` see none of our headers precompiled.
+set(highwater_system_headers
+  <algorithm> <array> <atomic> <bit> <charconv> <chrono> <compare> <coroutine> <cstddef> <cstdint> <cstdio> <cstdlib>
+  <cstring> <deque> <expected> <functional> <iterator> <limits> <map> <memory> <mutex> <optional> <set> <span> <string>
+  <string_view> <system_error> <tuple> <type_traits> <unordered_map> <utility> <variant> <vector> <fmt/format.h>)
+set(highwater_header_groups "")
 
-# Gives the precompiled headers to every library and program of FOLDER and below.
+# highwater_header_group(NAME PATTERN HEADER...): the targets that match PATTERN, and no earlier group, get these headers.
+function(highwater_header_group name pattern)
+  set(highwater_header_groups ${highwater_header_groups} ${name} PARENT_SCOPE)
+  set(highwater_${name}_pattern ${pattern} PARENT_SCOPE)
+  list(TRANSFORM ARGN REPLACE "^[^<].*" "\"\\0\"")
+  set(highwater_${name}_headers ${highwater_system_headers} ${ARGN} PARENT_SCOPE)
+endfunction()
+
+if(HIGHWATER_UNITY GREATER 0)
+  set(containers <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/container/inlined_vector.h>)
+  set(base foundation/base/ids.h foundation/base/log.h foundation/base/random.h foundation/base/result.h
+    foundation/base/slice.h foundation/base/time.h)
+  set(protocol ${containers} ${base} foundation/wire/reader.h foundation/wire/values.h foundation/wire/writer.h
+    protocol/api/error_code.h protocol/records/batch_builder.h protocol/records/record.h)
+  set(metadata ${protocol} machines/configs/broker_settings.h machines/configs/topic_settings.h machines/metadata/image.h)
+  highwater_header_group(machines "^machines_" ${metadata})
+  highwater_header_group(broker "^(engine|server)_|^node$|^node_(process|monitoring)" ${metadata} io/file.h io/on_worker.h
+    link/call.h engine/routing/cores.h)
+  highwater_header_group(client "^(client|tools|sim)(_|$)" ${protocol} link/call.h client/cluster/cluster.h client/admin/call.h)
+  highwater_header_group(services "^(services|serde|http)(_|$)" ${containers} ${base} foundation/json/json.h http/message.h
+    highwater/client.h highwater/serde.h)
+  highwater_header_group(system "." ${containers})
+else()
+  highwater_header_group(system ".")
+endif()
+
+# Returns the target that holds the precompiled header of `target`, and creates it at first use.
+function(highwater_precompiled_header result target)
+  foreach(group ${highwater_header_groups})
+    if(target MATCHES "${highwater_${group}_pattern}")
+      set(name precompiled_${group})
+      set(headers ${highwater_${group}_headers})
+      break()
+    endif()
+  endforeach()
+  # Clang refuses a precompiled header that was made with optimization where there is none.
+  get_target_property(options ${target} COMPILE_OPTIONS)
+  list(FILTER options INCLUDE REGEX "^-O0$")
+  if(options AND NOT CMAKE_CXX_FLAGS_RELEASE STREQUAL -O0)
+    string(APPEND name _plain)
+  endif()
+  set(${result} ${name} PARENT_SCOPE)
+  if(TARGET ${name})
+    return()
+  endif()
+  add_library(${name} OBJECT ${CMAKE_SOURCE_DIR}/build_support/cmake/empty.cc)
+  target_precompile_headers(${name} PRIVATE ${headers})
+  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated ${CMAKE_SOURCE_DIR}/include)
+  target_compile_options(${name} PRIVATE ${options})
+  add_dependencies(${name} generated)
+  set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON EXPORT_COMPILE_COMMANDS OFF
+    CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/build_support/cmake/precompile.sh)
+endfunction()
+
 function(highwater_use_precompiled folder)
   get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
   foreach(target ${targets})
     get_target_property(type ${target} TYPE)
-    if(type MATCHES "^(STATIC_LIBRARY|EXECUTABLE)$")
-      get_target_property(options ${target} COMPILE_OPTIONS)
-      if("-O0" IN_LIST options)
-        target_precompile_headers(${target} REUSE_FROM precompiled_plain)
-      else()
-        target_precompile_headers(${target} REUSE_FROM precompiled)
-      endif()
+    if(type MATCHES "^(STATIC_LIBRARY|EXECUTABLE)$" AND NOT target MATCHES "._link$")
+      highwater_precompiled_header(holder ${target})
+      target_precompile_headers(${target} REUSE_FROM ${holder})
     endif()
   endforeach()
   get_property(below DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)

@@ -4,13 +4,6 @@
 #   LIBRARIES  libraries from Debian
 #   GENERATED  sources made at build time
 
-# A release is optimised across rooms at link time (-flto in the preset), which compiles all that takes part a second time.
-# So only the way of a record takes part; what decides about the cluster, or runs at the start, is optimised room by room.
-set(HIGHWATER_OFF_THE_WAY machines/configs machines/metadata machines/raft machines/controller machines/group machines/txn
-  engine/metadata_log engine/raft engine/controller engine/membership engine/quorum
-  engine/coordination node/config node node/format node/init node/process node/scripts client/cluster client/admin
-  machines/sasl io/linux/identity auth/settings auth/client auth/server)
-
 function(highwater_room path)
   cmake_parse_arguments(ROOM "" "" "DEPS;LIBRARIES;GENERATED;TEST_DEPS" ${ARGN})
   string(REPLACE "/" "_" name ${path})
@@ -30,14 +23,6 @@ function(highwater_room path)
   endif()
   target_include_directories(${name} ${scope} ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated)
   target_link_libraries(${name} ${scope} ${deps} ${ROOM_LIBRARIES} PkgConfig::FMT)
-
-  if((path IN_LIST HIGHWATER_OFF_THE_WAY OR path MATCHES "^(tools|http|serde|streams|services|foundation/json)") AND scope STREQUAL PUBLIC)
-    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-fno-lto>)
-  endif()
-
-  if(HIGHWATER_UNOPTIMIZED AND name MATCHES "${HIGHWATER_UNOPTIMIZED}" AND scope STREQUAL PUBLIC)
-    target_compile_options(${name} PRIVATE -O0)
-  endif()
 
   # The link test: all of the room, the rooms it names and an empty main. A hidden call upwards does not link.
   if(sources OR ROOM_GENERATED)

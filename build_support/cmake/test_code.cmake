@@ -1,25 +1,3 @@
-# In the release tree, tests are compiled without optimization and run against the optimized product code. Optimizing them
-# would cost far more than it saves when they run.
-function(highwater_skip_optimizing_tests folder)
-  if(NOT CMAKE_BUILD_TYPE STREQUAL Release)
-    return()
-  endif()
-  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-  list(FILTER targets INCLUDE REGEX "_test$|(^|_)test_|_fuzz$|^fuzz_|^doctest_main$|^golden_fill$")
-  # The first tests the optimizer; the others are product code.
-  list(REMOVE_ITEM targets toolchain_test tools_consumer_perf_test tools_producer_perf_test)
-  foreach(target ${targets})
-    get_target_property(type ${target} TYPE)
-    if(type MATCHES "^(STATIC_LIBRARY|EXECUTABLE)$")
-      target_compile_options(${target} PRIVATE -O0 -fno-lto)
-    endif()
-  endforeach()
-  get_property(below DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
-  foreach(one ${below})
-    highwater_skip_optimizing_tests(${one})
-  endforeach()
-endfunction()
-
 # Modules that parse outside input: `make test-parsers` runs their unit tests and all fuzz seeds under sanitizers.
 add_custom_target(parser_tests)
 function(highwater_parser_tests)

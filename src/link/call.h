@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "foundation/wire/message_ref.h"
 #include "foundation/wire/reader.h"
 #include "link/channel.h"
 
@@ -29,27 +31,25 @@ void apply_throttle(Channel& channel, const Response& response) {
   if constexpr (requires { response.throttle_time_ms; }) channel.throttle(Duration::from_ms(response.throttle_time_ms));
 }
 
+// The highest version up to `highest` that both sides support, if it can represent the request.
+std::optional<std::int16_t> choose_version(const Channel& channel, wire::RequestRef request, std::int16_t highest);
+
+struct Received {
+  Slice frame;  // holds the data that the response borrows
+  std::int16_t version = 0;
+};
+// The channel and both messages must outlive the task.
+io::Task<LinkResult<Received>> call_into(Channel& channel, wire::RequestRef request, wire::ResponseRef response,
+                                         CallOptions options);
+
 template <class Response, class Request>
 io::Task<LinkResult<Answered<Response>>> call(std::shared_ptr<Channel> channel, Request request, CallOptions options) {
-  const auto key = static_cast<api::ApiKey>(Request::message_key);
-  const auto version = channel->version_of(
-      key, Request::lowest_version,
-      std::min<std::int16_t>(options.highest_version,
-                             Request::latest_unstable ? Request::highest_version - 1 : Request::highest_version));
-  if (!version.has_value() || !representable(request, *version)) co_return std::unexpected(LinkError::unsupported);
-  Channel::Outgoing outgoing = channel->begin(key, *version);
-  outgoing.timeout = outgoing.timeout + options.extra_time;
-  encode(outgoing.writer, request, *version);
-  auto answer = co_await channel->exchange(std::move(outgoing));
-  if (!answer.has_value()) co_return std::unexpected(answer.error());
-  wire::Reader reader(answer->body);
-  Answered<Response> answered{.frame = std::move(answer->frame), .version = *version};
-  if (!decode(reader, *version, answered.value)) {
-    channel->close();
-    co_return std::unexpected(LinkError::malformed);
-  }
-  apply_throttle(*channel, answered.value);
-  co_return LinkResult<Answered<Response>>(std::move(answered));
+  LinkResult<Answered<Response>> answered;
+  auto received = co_await call_into(*channel, wire::RequestRef(request), wire::ResponseRef(answered->value), options);
+  if (!received.has_value()) co_return std::unexpected(received.error());
+  answered->frame = std::move(received->frame);
+  answered->version = received->version;
+  co_return answered;
 }
 
 }  // namespace highwater::link

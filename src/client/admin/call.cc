@@ -72,6 +72,22 @@ io::Task<Result<Leaders>> find_leaders(Client client, Partitions partitions, Lea
   co_return leaders;
 }
 
+io::Task<Result<Received>> send_into(const Client& client, const Target& target, wire::RequestRef request,
+                                     std::int32_t* timeout_ms, wire::ResponseRef response) {
+  const Result<Route> route = co_await find_route(client, target);
+  if (!route) co_return std::unexpected(route.error());
+  link::CallOptions options;
+  if (timeout_ms != nullptr) {
+    *timeout_ms = client.operation_timeout_ms();
+    options.extra_time = client.options.operation_timeout;
+  }
+  auto received = co_await link::call_into(*route->channel, request, response, options);
+  if (received) co_return Received{std::move(received->frame), route->node};
+  co_return std::unexpected(Error{.cause = ClientError::of(received.error()),
+                                  .node = route->node,
+                                  .request = static_cast<api::ApiKey>(request.type().key)});
+}
+
 Retry::Retry(Client client, api::ApiKey key)
     : client_(client),
       key_(key),

@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 #include <type_traits>
+#include <utility>
 
 #include "client/admin/client.h"
 #include "link/call.h"
@@ -104,24 +105,25 @@ std::set<Key> keys_of(const std::map<Key, Value>& items) {
   return keys;
 }
 
+struct Received {
+  Slice frame;  // holds the data that the response borrows
+  NodeId node = no_node;
+};
+// Sets `*timeout_ms`, the field of a request that has one, before it sends. The messages must outlive the task.
+io::Task<Result<Received>> send_into(const Client& client, const Target& target, wire::RequestRef request,
+                                     std::int32_t* timeout_ms, wire::ResponseRef response);
+
 // One attempt. `parse(response, node)` returns a Result<T>.
 template <class Response, class T, class Request, class Parse>
 io::Task<Result<T>> send(Client client, Target target, Request request, Parse parse) {
-  const Result<Route> route = co_await find_route(client, std::move(target));
-  if (!route) co_return std::unexpected(route.error());
-  link::CallOptions options;
-  if constexpr (requires { request.timeout_ms; }) {
-    request.timeout_ms = client.operation_timeout_ms();
-    options.extra_time = client.options.operation_timeout;
-  }
-  const auto response = co_await link::call<Response>(route->channel, std::move(request), options);
-  if (!response) {
-    co_return std::unexpected(Error{.cause = ClientError::of(response.error()),
-                                    .node = route->node,
-                                    .request = static_cast<api::ApiKey>(Request::message_key)});
-  }
-  Result<T> result = parse(response->value, route->node);
-  if (!result) result.error().node = route->node;
+  std::int32_t* timeout_ms = nullptr;
+  if constexpr (requires { request.timeout_ms; }) timeout_ms = &request.timeout_ms;
+  Response response;
+  const Result<Received> received =
+      co_await send_into(client, target, wire::RequestRef(request), timeout_ms, wire::ResponseRef(response));
+  if (!received) co_return std::unexpected(received.error());
+  Result<T> result = parse(std::as_const(response), received->node);
+  if (!result) result.error().node = received->node;
   co_return result;
 }
 

@@ -1,5 +1,5 @@
 // Maps each request type to its operation on the controller state machine, and estimates its cost. Heavy to compile:
-// only membership/controller_channel.cc includes it, through request_event.h.
+// only membership/controller_channel.cc includes it.
 #pragma once
 
 #include <algorithm>

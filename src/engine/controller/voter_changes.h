@@ -26,9 +26,10 @@ class VoterChanges {
   };
   explicit VoterChanges(const Deps& deps);
 
-  template <class Request, class Response>
-  void submit(std::shared_ptr<const Request> request, Reply<Response> reply) {
-    tasks_.spawn(respond(std::move(request), std::move(reply)));
+  // Calls `done(response)`.
+  template <class Request, class Done>
+  void submit(std::shared_ptr<const Request> request, Done done) {
+    tasks_.spawn(respond(std::move(request), std::move(done)));
   }
   // Wakes the waiting requests after QuorumStatus::begin_stop(). drained() waits for their responses.
   void stop() { progressed_.notify(); }
@@ -40,10 +41,10 @@ class VoterChanges {
   class Event;
   enum class Until : std::uint8_t { written, committed };
 
-  template <class Request, class Response>
-  io::Task<void> respond(std::shared_ptr<const Request> request, Reply<Response> reply) {
+  template <class Request, class Done>
+  io::Task<void> respond(std::shared_ptr<const Request> request, Done done) {
     auto response = co_await handle(std::move(request));
-    reply.complete(std::move(response));
+    done(std::move(response));
   }
   io::Task<messages::AddRaftVoterResponse> handle(std::shared_ptr<const messages::AddRaftVoterRequest> request);
   io::Task<messages::RemoveRaftVoterResponse> handle(std::shared_ptr<const messages::RemoveRaftVoterRequest> request);

@@ -2,9 +2,8 @@
 
 #include <type_traits>
 
-#include "engine/controller/request_event.h"
+#include "engine/controller/request_dispatch.h"
 #include "engine/membership/controller_router.h"
-#include "engine/membership/remote_request.h"
 #include "protocol/messages/add_raft_voter_request.h"
 #include "protocol/messages/add_raft_voter_response.h"
 #include "protocol/messages/remove_raft_voter_request.h"
@@ -24,56 +23,62 @@ constexpr bool is_voter_change =
     std::is_same_v<Request, UpdateRaftVoterRequest>;
 
 template <class Request, class Response>
-void submit_local(const LocalController& local, std::shared_ptr<const Request> request, const ControllerCaller& caller,
-                  Reply<Response> reply, std::shared_ptr<bool> was_inactive = nullptr) {
-  if constexpr (is_voter_change<Request>) {
-    if (was_inactive != nullptr) *was_inactive = !local.leader.is_active();
-    local.voters.submit(std::move(request), std::move(reply));
-  } else {
-    local.events.submit(std::make_unique<RequestEvent<Request, Response>>(std::move(request), caller.principal,
-                                                                          caller.deadline, caller.request_bytes,
-                                                                          std::move(reply), std::move(was_inactive)));
-  }
-}
-
-// A request that the router can deliver locally as well as remotely.
-template <class Request, class Response>
-class RoutedRequest final : public RemoteRequest<Request, Response> {
+class TypedRequest final : public ControllerRequest {
  public:
-  RoutedRequest(Cores& cores, const LocalController& local, std::shared_ptr<const Request> request,
-                ControllerCaller caller, Reply<Response> reply)
-      : RemoteRequest<Request, Response>(std::move(request), std::move(caller), std::move(reply)),
-        cores_(cores),
-        local_(local) {}
+  TypedRequest(std::shared_ptr<const Request> request, ControllerCaller caller, Reply<Response> reply)
+      : ControllerRequest(std::move(caller)), request_(std::move(request)), reply_(std::move(reply)) {}
 
-  io::Task<ControllerRequest::Outcome> send_local() override {
-    auto was_inactive = std::make_shared<bool>(false);
-    auto submitted = cores_.template call<Response>(0, 0, [&](Reply<Response> reply) {
-      submit_local<Request>(local_, this->request(), this->caller(), std::move(reply), was_inactive);
-    });
-    auto response = co_await std::move(submitted);
-    if (*was_inactive) co_return ControllerRequest::Outcome::retry;
-    this->set_response(std::move(response));
-    co_return ControllerRequest::Outcome::done;
+  void submit(const LocalController& local, OperationDone done) override {
+    if constexpr (is_voter_change<Request>) {
+      local.voters.submit(request_, [this, kept = shared_from_this(), was_inactive = !local.leader.is_active(),
+                                     done = std::move(done)](Response response) mutable {
+        response_ = std::move(response);
+        done(was_inactive);
+      });
+    } else {
+      ControllerRequest::submit(local, std::move(done));
+    }
   }
+  bool can_run_on_worker() const override { return request_dispatch::can_run_on_worker(*request_); }
+  bool is_expensive(const controller::Controller& controller) const override {
+    return request_dispatch::is_expensive(*request_, controller);
+  }
+  Proposal decide(controller::Controller& controller, EventContext& context) override {
+    if constexpr (is_voter_change<Request>) {
+      std::unreachable();  // submit() makes no event of it
+    } else {
+      auto decision = request_dispatch::decide(controller, *request_, context);
+      response_ = std::move(decision.answer);
+      return {std::move(decision.records), decision.atomicity, {decision.kraft_version}};
+    }
+  }
+  void reject(const controller::Refusal& why) override {
+    empty_response();
+    controller::refuse(*request_, why, response_);
+  }
+  wire::RequestRef request() const override { return wire::RequestRef(*request_); }
+  wire::ResponseRef empty_response() override {
+    response_ = Response();
+    return wire::ResponseRef(response_);
+  }
+  void own_response() override { own(response_); }
+  void respond() override { reply_.complete(std::move(response_)); }
 
  private:
-  Cores& cores_;
-  const LocalController& local_;
+  std::shared_ptr<const Request> request_;
+  Response response_;
+  Reply<Response> reply_;
 };
 
 }  // namespace
 
 template <class Response, class Request>
 io::Future<Response> ControllerChannel::ask(std::shared_ptr<const Request> request, ControllerCaller caller) {
-  auto route = [router = &router_, cores = &cores_, reach = reach_, request = std::move(request),
-                caller = std::move(caller)](Reply<Response> reply) {
-    if (reach == Reach::here || router->is_standalone()) {
-      submit_local<Request>(router->local(), request, caller, std::move(reply));
-    } else {
-      router->send(std::make_unique<RoutedRequest<Request, Response>>(*cores, router->local(), request, caller,
-                                                                      std::move(reply)));
-    }
+  auto route = [router = &router_, reach = reach_, request = std::move(request),
+                caller = std::move(caller)](Reply<Response> reply) mutable {
+    router->send(std::unique_ptr<ControllerRequest>(
+                     new TypedRequest<Request, Response>(std::move(request), std::move(caller), std::move(reply))),
+                 reach);
   };
   return cores_.call<Response>(own_, 0, std::move(route));
 }

@@ -24,6 +24,45 @@ struct WorkerStep {
   }
 };
 
+// These run a step of the exchange and count its time toward the request quota.
+io::Task<void> run_on_worker(std::shared_ptr<ExchangeBase> exchange, void (ExchangeBase::*step)(),
+                             RequestContext& context) {
+  io::Reactor& reactor = *context.doors.reactor;
+  const PreciseClock clock = timed_quotas(context) != nullptr ? context.peer.quotas->clock() : nullptr;
+  const auto work = std::make_shared<WorkerStep>(WorkerStep{std::move(exchange), step, clock, {}});
+  co_await io::on_worker(reactor, work, &WorkerStep::run);
+  if (PeerQuotas* quotas = timed_quotas(context)) {
+    quotas->record_time(work->time, reactor.now());
+    if (step == &ExchangeBase::read) quotas->start_timer(reactor.now());
+  }
+}
+
+void write_on_loop(ExchangeBase& exchange, RequestContext& context) {
+  PeerQuotas* quotas = timed_quotas(context);
+  if (quotas != nullptr) quotas->start_timer(context.doors.reactor->now());
+  exchange.write();
+  if (quotas != nullptr) quotas->stop_timer(context.doors.reactor->now());
+}
+
+// Awaits the handler. Its coroutine uses the context, so it ends with the awaiting one even if the exchange lives on.
+class HandlerCall {
+ public:
+  HandlerCall(ExchangeBase& exchange, RequestContext& context) : exchange_(exchange), context_(context) {}
+  ~HandlerCall() { exchange_.destroy_handler(); }
+  HandlerCall(const HandlerCall&) = delete;
+  HandlerCall& operator=(const HandlerCall&) = delete;
+
+  bool await_ready() const { return false; }
+  std::coroutine_handle<> await_suspend(std::coroutine_handle<> awaiting) {
+    return exchange_.start_handler(context_, awaiting);
+  }
+  void await_resume() { exchange_.take_response(); }
+
+ private:
+  ExchangeBase& exchange_;
+  RequestContext& context_;
+};
+
 }  // namespace
 
 void look_up_quotas(RequestContext& context) {
@@ -60,23 +99,52 @@ Answer not_ready(const RequestContext& context) {
   return refuse(context, "ACLs are loading: only super.users on early.start.listeners are served");
 }
 
-io::Task<void> run_on_worker(std::shared_ptr<ExchangeBase> exchange, void (ExchangeBase::*step)(),
-                             RequestContext& context) {
-  io::Reactor& reactor = *context.doors.reactor;
-  const PreciseClock clock = timed_quotas(context) != nullptr ? context.peer.quotas->clock() : nullptr;
-  const auto work = std::make_shared<WorkerStep>(WorkerStep{std::move(exchange), step, clock, {}});
-  co_await io::on_worker(reactor, work, &WorkerStep::run);
-  if (PeerQuotas* quotas = timed_quotas(context)) {
-    quotas->record_time(work->time, reactor.now());
-    if (step == &ExchangeBase::read) quotas->start_timer(reactor.now());
-  }
+ExchangeBase::ExchangeBase(const RequestContext& context)
+    : frame(context.frame), header(context.header), reader(frame.view().subspan(header.size)) {}
+
+ExchangeBase::~ExchangeBase() = default;
+
+void ExchangeBase::write() {
+  wire::Writer writer;
+  begin_answer(writer, header);
+  encode_response(writer);
+  answer = take_answer(writer);
 }
 
-void write_on_loop(ExchangeBase& exchange, RequestContext& context) {
-  PeerQuotas* quotas = timed_quotas(context);
-  if (quotas != nullptr) quotas->start_timer(context.doors.reactor->now());
-  exchange.write();
-  if (quotas != nullptr) quotas->stop_timer(context.doors.reactor->now());
+io::Task<Answer> run(std::unique_ptr<ExchangeBase> owned, RequestContext& context, AccessRule rule, Codec codec) {
+  ExchangeBase& exchange = *owned;
+  std::shared_ptr<ExchangeBase> shared;
+  if (codec == Codec::long_on_worker) shared = std::move(owned);
+
+  look_up_quotas(context);
+  if (shared && context.frame.size() > short_frame_bytes) {
+    co_await run_on_worker(shared, &ExchangeBase::read, context);
+    context.held = shared;
+  } else {
+    exchange.read();
+  }
+
+  if (!exchange.decoded) {
+    if (!exchange.reader.over_budget() || !exchange.respond_oversized())
+      co_return refuse(context, exchange.reader.error());
+  } else if (const Admission admission = authorize(context, rule); admission == Admission::admitted) {
+    co_await HandlerCall(exchange, context);
+    if (context.answer != AnswerKind::send) co_return Answer{context.answer, {}, {}};
+  } else if (admission == Admission::not_ready) {
+    co_return not_ready(context);
+  } else {
+    exchange.respond_denied();
+  }
+
+  charge(context);
+  exchange.complete_response(context);
+  if (shared && (context.held || context.answer_length == AnswerLength::long_list)) {
+    exchange.image = context.image;
+    co_await run_on_worker(shared, &ExchangeBase::write, context);
+  } else {
+    write_on_loop(exchange, context);
+  }
+  co_return std::move(exchange.answer);
 }
 
 }  // namespace highwater::server::pipeline

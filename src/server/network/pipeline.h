@@ -2,6 +2,7 @@
 // that differs between APIs. Kafka: RequestContext.parseRequest, KafkaApis.handle, RequestHandlerHelper.
 #pragma once
 
+#include <coroutine>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -32,15 +33,26 @@ void charge(RequestContext& context);
 
 Answer not_ready(const RequestContext& context);
 
-// A request and its response, with all that they borrow from: the worker may outlast the connection.
+// A request and its response, with all that they borrow from: the worker may outlast the connection. The virtual
+// functions are all that is compiled once per API.
 class ExchangeBase {
  public:
-  explicit ExchangeBase(const RequestContext& context)
-      : frame(context.frame), header(context.header), reader(frame.view().subspan(header.size)) {}
-  virtual ~ExchangeBase() = default;
+  explicit ExchangeBase(const RequestContext& context);
+  virtual ~ExchangeBase();
 
-  virtual void read() = 0;
-  virtual void write() = 0;
+  // These two may run on the worker.
+  void read() { decoded = decode_request(); }
+  void write();
+
+  // Creates the handler's task and returns the coroutine to resume. It resumes `awaiting` when it has the response.
+  virtual std::coroutine_handle<> start_handler(RequestContext& context, std::coroutine_handle<> awaiting) = 0;
+  virtual void take_response() = 0;
+  virtual void destroy_handler() = 0;
+  // False if the API has no response to a request whose arrays exceed the memory budget.
+  virtual bool respond_oversized() = 0;
+  virtual void respond_denied() = 0;
+  // Counts the errors of the response and sets its throttle time.
+  virtual void complete_response(RequestContext& context) = 0;
 
   Slice frame;
   RequestHeader header;
@@ -48,77 +60,62 @@ class ExchangeBase {
   wire::Reader reader;
   bool decoded = false;
   Answer answer;
+
+ private:
+  virtual bool decode_request() = 0;
+  // Also frees the messages, which takes time if they are long.
+  virtual void encode_response(wire::Writer& writer) = 0;
 };
-
-template <class Request, class Response>
-class Exchange final : public ExchangeBase {
- public:
-  using ExchangeBase::ExchangeBase;
-
-  void read() override { decoded = decode(reader, header.version, request); }
-  void write() override {
-    wire::Writer writer;
-    begin_answer(writer, header);
-    encode(writer, response, header.version);
-    answer = take_answer(writer);
-    request = {};
-    response = {};
-  }
-
-  Request request;
-  Response response;
-};
-
-// These run a step of the exchange and count its time toward the request quota.
-io::Task<void> run_on_worker(std::shared_ptr<ExchangeBase> exchange, void (ExchangeBase::*step)(),
-                             RequestContext& context);
-void write_on_loop(ExchangeBase& exchange, RequestContext& context);
 
 template <class Request, class Response>
 using HandleFunction = io::Task<Response> (*)(const Request&, RequestContext&);
 
+io::Task<Answer> run(std::unique_ptr<ExchangeBase> exchange, RequestContext& context, AccessRule rule, Codec codec);
+
 // `oversized` responds to a request whose arrays exceed the memory budget. Without it the connection is closed.
 template <class Request, class Response, HandleFunction<Request, Response> handle, AccessRule rule, Codec codec,
           Response (*oversized)()>
-io::Task<Answer> serve(RequestContext& context) {
-  using Typed = Exchange<Request, Response>;
-  std::optional<Typed> local;
-  std::shared_ptr<Typed> shared;
-  if constexpr (codec == Codec::long_on_worker) shared = std::make_shared<Typed>(context);
-  Typed& exchange = shared ? *shared : local.emplace(context);
+class Exchange final : public ExchangeBase {
+ public:
+  using ExchangeBase::ExchangeBase;
 
-  look_up_quotas(context);
-  if (shared && context.frame.size() > short_frame_bytes) {
-    co_await run_on_worker(shared, &ExchangeBase::read, context);
-    context.held = shared;
-  } else {
-    exchange.read();
+  static io::Task<Answer> serve(RequestContext& context) {
+    return run(std::unique_ptr<ExchangeBase>(new Exchange(context)), context, rule, codec);
   }
 
-  if (!exchange.decoded) {
-    if (oversized == nullptr || !exchange.reader.over_budget()) co_return refuse(context, exchange.reader.error());
-    if constexpr (oversized != nullptr) exchange.response = oversized();
-  } else if (const Admission admission = authorize(context, rule); admission == Admission::admitted) {
-    exchange.response = co_await handle(exchange.request, context);
-    if (context.answer != AnswerKind::send) co_return Answer{context.answer, {}, {}};
-  } else if (admission == Admission::not_ready) {
-    co_return not_ready(context);
-  } else if constexpr (rule.kind == AccessRule::Kind::cluster) {
-    exchange.response =
-        controller::refused<Response>(exchange.request, {api::ErrorCode::cluster_authorization_failed, std::nullopt});
+  std::coroutine_handle<> start_handler(RequestContext& context, std::coroutine_handle<> awaiting) override {
+    handler_ = handle(request_, context);
+    return handler_.await_suspend(awaiting);
+  }
+  void take_response() override { response_ = handler_.await_resume(); }
+  void destroy_handler() override { handler_ = io::Task<Response>(nullptr); }
+  bool respond_oversized() override {
+    if constexpr (oversized != nullptr) response_ = oversized();
+    return oversized != nullptr;
+  }
+  void respond_denied() override {
+    if constexpr (rule.kind == AccessRule::Kind::cluster)
+      controller::refuse(request_, {api::ErrorCode::cluster_authorization_failed, std::nullopt}, response_);
+  }
+  void complete_response(RequestContext& context) override {
+    if (ServerMetrics* metrics = context.doors.metrics) metrics->count_errors(context.header.key, response_);
+    report_throttle(response_, context);
   }
 
-  charge(context);
-  if (ServerMetrics* metrics = context.doors.metrics) metrics->count_errors(context.header.key, exchange.response);
-  report_throttle(exchange.response, context);
-  if (shared && (context.held || context.answer_length == AnswerLength::long_list)) {
-    exchange.image = context.image;
-    co_await run_on_worker(shared, &ExchangeBase::write, context);
-  } else {
-    write_on_loop(exchange, context);
+ private:
+  bool decode_request() override { return decode(reader, header.version, request_); }
+  void encode_response(wire::Writer& writer) override {
+    encode(writer, response_, header.version);
+    if constexpr (codec == Codec::long_on_worker) {
+      request_ = {};
+      response_ = {};
+    }
   }
-  co_return std::move(exchange.answer);
-}
+
+  Request request_;
+  Response response_;
+  io::Task<Response> handler_{nullptr};
+};
 
 // Serves the versions of a schema, without an unstable latest one.
 template <class Request>
@@ -137,7 +134,7 @@ constexpr Handler table_entry(io::Task<Answer> (*function)(RequestContext&), Lis
 template <class Request, class Response, pipeline::HandleFunction<Request, Response> handle, AccessRule rule>
 constexpr Handler handler(ListenerReach reach = ListenerReach::brokers) {
   return pipeline::table_entry<Request>(
-      &pipeline::serve<Request, Response, handle, rule, pipeline::Codec::on_loop, nullptr>, reach);
+      &pipeline::Exchange<Request, Response, handle, rule, pipeline::Codec::on_loop, nullptr>::serve, reach);
 }
 
 // Registers a handler whose request or response may be a long list.
@@ -145,7 +142,7 @@ template <class Request, class Response, pipeline::HandleFunction<Request, Respo
           Response (*oversized)() = nullptr>
 constexpr Handler list_handler(ListenerReach reach = ListenerReach::brokers) {
   return pipeline::table_entry<Request>(
-      &pipeline::serve<Request, Response, handle, rule, pipeline::Codec::long_on_worker, oversized>, reach);
+      &pipeline::Exchange<Request, Response, handle, rule, pipeline::Codec::long_on_worker, oversized>::serve, reach);
 }
 
 // Registers a DirectRequest, which always checks rights itself.
