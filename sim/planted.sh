@@ -71,6 +71,7 @@ decided_end_forgotten               transactions
 state_kept_after_failed_append      compacted_state
 epochs_run_over                     machines_txn_test
 producers_as_in_their_snapshot      cluster,lagging
+empty_patch_accepted                engine_repair_test
 compacted_state_refused             compacted_state
 
 pending_offset_taken_for_none       exactly_once

@@ -47,7 +47,7 @@ highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/
 highwater_room(auth/client DEPS foundation/crypto foundation/json machines/sasl io io/tls io/linux/identity auth/settings)
 highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity auth/settings)
 highwater_room(engine/routing DEPS foundation/base io)
-highwater_room(engine/storage DEPS foundation/base foundation/compress protocol/records machines/configs machines/log io
+highwater_room(engine/storage DEPS foundation/base foundation/compress foundation/crypto protocol/records machines/configs machines/log io
   TEST_DEPS io/sim io/linux)
 highwater_room(engine/metadata_log DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records
   machines/configs machines/log machines/metadata machines/raft io engine/routing engine/storage
@@ -132,7 +132,7 @@ target_link_libraries(tools_streams_groups PUBLIC tools_consumer_groups)
 target_link_libraries(tools_streams_application_reset PUBLIC tools_streams_groups)
 highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
   tools/topics node/launcher)
-highwater_room(tools/verify DEPS protocol/messages protocol/records link tools/cli)
+highwater_room(tools/verify DEPS protocol/messages protocol/records machines/log link tools/cli)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
 

@@ -1,8 +1,9 @@
-"""Flipped bits in the segments of a real cluster: found, never served, and repaired from other replicas."""
+"""Damage in the segments of a real cluster: found, never served, and repaired from other replicas."""
 
 import contextlib
 import itertools
 import json
+import os
 import random
 import shutil
 import struct
@@ -16,17 +17,27 @@ import group_client
 import txn_client
 from clusters import Cluster, placement_of
 from damage import batches, flip, last_byte, log_bytes, verify, wait_in_sync
+from faulty_disk import FaultyDisk
 from kafka_wire import Connection, crc32c, record_batch
 from monitoring import Scrape
 from servers import free_port
 from waiting import PATIENCE, until
 
 CORRUPT_MESSAGE = 2
+ELECT_LEADERS = 43
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 
 
 def numbered(count):
     return [record_batch([b"%05d" % number * 20] * 2) for number in range(count)]
+
+
+def keyed(count):
+    return [damage.keyed_batch([(b"%d" % number, b"%05d" % number * 40)]) for number in range(count)]
+
+
+def values(count):
+    return [b"%05d" % number * 40 for number in range(count)]
 
 
 class RepairTest(unittest.TestCase):
@@ -196,6 +207,7 @@ class RepairTest(unittest.TestCase):
             self.assertEqual(connection.fetch("table", 0, 0)[2], damaged[: bad.position])
             self.assertTrue(connection.fetch("table", 0, bad.offset + 2)[2].startswith(damaged[bad.position + bad.size :][: bad.size]))
         self.assertEqual(log_bytes(self.nodes[1], "table-0"), damaged)
+        self.assertIn(f"broker 2 cannot be reached; broker 1 is damaged at offset {bad.offset}", verify(self.cluster, "table").stdout)
 
         self.nodes[2].start()
         until(PATIENCE, "broker 1 compacting again", lambda: len(log_bytes(self.nodes[1], "table-0") or damaged) < len(damaged))
@@ -207,6 +219,116 @@ class RepairTest(unittest.TestCase):
             self.nodes[1].start()
             until(PATIENCE, "the repair", lambda: self.metric("log_repairs_total", 1) == 1)
             self.assert_equal_replicas("table")
+
+    def test_lost_batches_and_transaction_indexes_are_never_served_as_a_gap_or_as_committed(self):
+        self.start(scrub=False, brokers=2, log_cleaner_enable="false", offsets_topic_replication_factor="2",
+                   transaction_state_log_replication_factor="2")
+        harms = {"empty": lambda second: os.truncate(second[0].path, 0),
+                 "cut": lambda second: os.truncate(second[3].path, second[3].position),
+                 "torn": lambda second: os.truncate(second[3].path, second[3].position + 70),
+                 "gone": lambda second: [os.remove(second[0].path[:-3] + kind) for kind in ("log", "index", "timeindex", "snapshot")]}
+        topics = {f"{policy}-{name}": harm for policy in ("delete", "compact") for name, harm in harms.items()}
+        for topic in [*topics, "aborts"]:
+            damage.create(self.cluster, topic, [[1, 2]], {"cleanup.policy": "compact" if topic.startswith("compact") else "delete"})
+        producer = txn_client.Producer(self.coordinator(TRANSACTIONS, 1), "producer", False)
+        damage.write_transaction(self.cluster, producer, "aborts", [[(b"key", b"aborted")]], commits=False)
+        for topic in [*topics, "aborts"]:
+            damage.write(self.cluster, topic, 0, keyed(40))
+        originals = self.originals(*(f"{topic}-0" for topic in [*topics, "aborts"]))
+
+        self.nodes[1].stop()
+        for topic, harm in topics.items():
+            second = damage.segments(self.nodes[1], f"{topic}-0")[1]
+            harm([batch for batch in batches(self.nodes[1], f"{topic}-0") if batch.path == second])
+        os.truncate(damage.segments(self.nodes[1], "aborts-0")[0][:-3] + "txnindex", 0)
+        self.nodes[1].start()
+        for topic, end in {**dict.fromkeys(topics, 40), "aborts": 42}.items():
+            self.assertEqual(damage.read_committed(self.nodes[1], topic, end), values(40), topic)
+        self.wait_restored(originals, (1, 2))
+        self.assertEqual(*([os.path.basename(path) for path in damage.segments(node, "delete-gone-0")] for node in self.cluster.brokers()))
+        self.assert_equal_replicas("aborts")
+
+    def test_a_marker_or_tombstone_that_the_peers_have_compacted_away_takes_its_records_along(self):
+        self.start(scrub=True, log_cleaner_backoff_ms="50")
+        self.nodes[1].stop()
+        self.configure(1, "log.cleaner.enable=false")
+        self.nodes[1].start()
+        settings = {"cleanup.policy": "compact", "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0.01"}
+        producer = txn_client.Producer(self.coordinator(TRANSACTIONS, 1), "producer", False)
+        pairs = [[(b"%d" % number, value)] for number, value in enumerate(values(15))]
+        # The damage is in a closed segment of the first two. In the third it keeps the log from opening.
+        for topic in ("marker", "tombstone", "refused"):
+            damage.create(self.cluster, topic, [[2, 3, 1]], settings)
+        damage.write_transaction(self.cluster, producer, "marker", [[(b"key", b"aborted")]], commits=False)
+        damage.write_transaction(self.cluster, producer, "marker", pairs, commits=True)
+        deleted = [damage.keyed_batch([(b"key", b"deleted")]), damage.keyed_batch([(b"key", None)])]
+        damage.write(self.cluster, "tombstone", 0, deleted + keyed(15))
+        damage.write(self.cluster, "refused", 0, deleted + keyed(2))
+        for topic, count in {"marker": 18, "tombstone": 17, "refused": 4}.items():
+            until(PATIENCE, f"{topic} on broker 1", lambda topic=topic, count=count: len(batches(self.nodes[1], f"{topic}-0")) == count)
+            damage.wait_checkpointed(self.nodes[1], f"{topic}-0")
+        self.nodes[1].kill()
+        flip([last_byte(batches(self.nodes[1], f"{topic}-0")[1]) for topic in ("marker", "tombstone", "refused")])
+
+        def has_compacted(topic):
+            with Connection(self.nodes[2].port) as connection:
+                connection.produce_batch(topic, 0, damage.keyed_batch([(b"filler", b"f" * 2000)]))
+            logs = [log_bytes(self.nodes[number], f"{topic}-0") for number in (2, 3)]
+            return all(log and struct.unpack_from(">q", log)[0] >= 2 for log in logs)
+
+        for topic in ("marker", "tombstone", "refused"):
+            until(PATIENCE, f"the compaction of {topic}", lambda topic=topic: has_compacted(topic))
+        self.configure(1, "log.cleaner.enable=true")
+        self.nodes[1].start()
+        for topic, (count, end) in {"marker": (15, 18), "tombstone": (15, 17), "refused": (2, 4)}.items():
+            until(PATIENCE, f"the repair of {topic}", lambda topic=topic: f"Repaired {self.nodes[1].data}/{topic}-0/" in self.nodes[1].process.output)
+            read = damage.read_committed(self.nodes[1], topic, end)
+            self.assertEqual([value for value in read if not value.startswith(b"f")], values(count), topic)
+            wait_in_sync(self.cluster, topic)
+            self.assert_equal_replicas(topic)
+
+    def test_logs_that_are_all_refused_repair_one_another(self):
+        self.start(scrub=False)
+        damage.create(self.cluster, "events", [[1, 2, 3]], {"internal.segment.bytes": "1000000"})
+        damage.write(self.cluster, "events", 0, keyed(12))
+        originals = self.originals("events-0")
+        for node in self.cluster.brokers():
+            node.kill()
+        flip([last_byte(batches(node, "events-0")[3 * node.number]) for node in self.cluster.brokers()])
+        for node in self.cluster.brokers():
+            node.start()
+        self.wait_restored(originals)
+        leader = self.nodes[wait_in_sync(self.cluster, "events")[0].leader]
+        self.assertEqual(damage.read_committed(leader, "events", 12), values(12))
+
+    def test_a_read_error_is_repaired_and_without_space_the_leader_gives_way_each_time(self):
+        self.start(scrub=False, brokers=2, auto_leader_rebalance_enable="false")
+        damage.create(self.cluster, "events", [[1, 2]], {"internal.segment.bytes": "14000"})
+        damage.write(self.cluster, "events", 0, keyed(60))
+        originals = self.originals("events-0")
+        node = self.nodes[1]
+        disk = FaultyDisk(node.folder)
+        node.stop()
+        node.command = ["env", *(f"{key}={disk.environment[key]}" for key in ("LD_PRELOAD", "FAULTY_DISK", "ASAN_OPTIONS")), *node.command]
+        node.start()
+        path = damage.segments(node, "events-0")[0]
+        disk.fail_reads(path, 5000)
+        disk.fill(os.path.dirname(path))
+        speaker = self.enterContext(contextlib.closing(group_client.Speaker(node.port)))
+
+        def has_given_way(times):
+            if node.process.output.count("Giving up the leadership of events-0") >= times:
+                return True
+            speaker.call(ELECT_LEADERS, 2, {"ElectionType": 0, "TopicPartitions": [{"Topic": "events", "Partitions": [0]}], "TimeoutMs": 60_000})
+            self.assertFalse(damage.fetch_committed(speaker, "events", 20)["Records"])
+            return False
+
+        until(PATIENCE, "two handovers", lambda: has_given_way(2))
+        self.assertIn("(read error)", node.process.output)
+        self.assertEqual([name for name in os.listdir(os.path.dirname(path)) if ".log." in name], [])
+        os.remove(os.path.join(disk.folder, "full"))
+        self.assertEqual(damage.read_committed(node, "events", 60), values(60))
+        self.wait_restored(originals, (1, 2))
 
 
 if __name__ == "__main__":

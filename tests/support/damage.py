@@ -1,13 +1,16 @@
-"""Segment files with flipped bits, and a cluster that has to repair them."""
+"""Damaged segment files, and a cluster that has to repair them."""
 
+import contextlib
 import glob
 import os
 import struct
 import subprocess
 from dataclasses import dataclass
 
+import txn_client
 from clusters import placements_of
 from config_requests import SET, TOPIC, incremental_alter
+from group_client import Speaker
 from kafka_wire import Connection, crc32c, varint
 from waiting import PATIENCE, until
 
@@ -66,13 +69,54 @@ def last_byte(batch):
     return batch.path, batch.position + batch.size - 2, 0
 
 
-def keyed_batch(pairs):
+def keyed_batch(pairs, transaction=None):
+    """A value of None is a tombstone. `transaction` is (producer id, epoch, sequence)."""
     records = bytearray()
     for delta, (key, value) in enumerate(pairs):
-        body = b"\0" + varint(0) + varint(delta) + varint(len(key)) + key + varint(len(value)) + value + varint(0)
+        stored = varint(-1) if value is None else varint(len(value)) + value
+        body = b"\0" + varint(0) + varint(delta) + varint(len(key)) + key + stored + varint(0)
         records += varint(len(body)) + body
-    tail = struct.pack(">hiqqqhii", 0, len(pairs) - 1, 1, 1, -1, -1, -1, len(pairs)) + records
+    attributes = txn_client.TRANSACTIONAL if transaction else 0
+    tail = struct.pack(">hiqqqhii", attributes, len(pairs) - 1, 1, 1, *(transaction or (-1, -1, -1)), len(pairs)) + records
     return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
+
+
+def write_transaction(cluster, producer, topic, groups, commits):
+    """A batch for each group of pairs, to partition 0."""
+    assert producer.begin() == 0 and producer.add(topic, 0) == 0
+    with contextlib.closing(Speaker(cluster.nodes[wait_in_sync(cluster, topic)[0].leader].port)) as leader:
+        sequence = 0
+        for pairs in groups:
+            part = {"Index": 0, "Records": keyed_batch(pairs, (producer.id, producer.epoch, sequence))}
+            request = {"TransactionalId": producer.identity, "Acks": -1, "TimeoutMs": 60_000, "TopicData": [{"Name": topic, "PartitionData": [part]}]}
+            until(PATIENCE, f"a write to {topic}",
+                  lambda request=request: leader.call(txn_client.PRODUCE, 9, request)["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0)
+            sequence += len(pairs)
+        assert producer.end(commits) == 0
+        until(PATIENCE, f"the marker in {topic}", lambda: (seen := txn_client.read(leader, topic))["stable"] == seen["end"])
+
+
+def fetch_committed(speaker, topic, offset):
+    """From any replica of partition 0."""
+    part = {"Partition": 0, "CurrentLeaderEpoch": -1, "FetchOffset": offset, "LogStartOffset": -1, "PartitionMaxBytes": 1 << 20}
+    return speaker.call(txn_client.FETCH, 11, {
+        "ReplicaId": -1, "MaxWaitMs": 0, "MinBytes": 0, "MaxBytes": 1 << 20, "IsolationLevel": 1, "SessionId": 0, "SessionEpoch": -1, "RackId": "",
+        "Topics": [{"Topic": topic, "Partitions": [part]}]})["Responses"][0]["Partitions"][0]
+
+
+def read_committed(node, topic, end):
+    """The values that a consumer of this replica gets below `end`. Like a consumer, it retries after errors."""
+    values, offset = [], 0
+    with contextlib.closing(Speaker(node.port)) as speaker:
+        while offset < end:
+            part = until(PATIENCE, f"offset {offset} of {topic} on broker {node.number}",
+                         lambda offset=offset: (got := fetch_committed(speaker, topic, offset))["Records"] and got)
+            data = part["Records"]
+            values += txn_client.shown(data, {(one["ProducerId"], one["FirstOffset"]) for one in part["AbortedTransactions"] or []})
+            while data:
+                base, length = struct.unpack_from(">qi", data)
+                offset, data = base + struct.unpack_from(">i", data, 23)[0] + 1, data[12 + length :]
+    return values
 
 
 def wait_in_sync(cluster, topic):

@@ -37,7 +37,11 @@ std::string_view text_of(Fault fault) {
     case Fault::leader_epoch:
       return "wrong leader epoch";
     case Fault::missing:
-      return "the file ends too early";
+      return "batches are missing";
+    case Fault::unreadable:
+      return "read error";
+    case Fault::changed:
+      return "not the size that it was closed with";
   }
   return "";
 }
@@ -60,11 +64,12 @@ SoundPrefix sound_prefix(ByteView batches, const BatchRules& rules) {
     sound.has_fault = fault_of(*batch, next, rules).has_value();
     if (sound.has_fault) break;
     const log::BatchFacts facts = log::facts_of(*batch);
-    if (batch->position == 0 || facts.base_offset == next) {
-      sound = {.bytes = scanner.position(), .next_offset = facts.last_offset + 1};
-    } else {
-      sound = {.bytes = batch->position, .next_offset = next};
-    }
+    const bool is_confirmed = batch->position == 0 || facts.base_offset == next;
+    sound.bytes = is_confirmed ? scanner.position() : batch->position;
+    sound.next_offset = is_confirmed ? facts.last_offset + 1 : next;
+    sound.has_transactions = sound.has_transactions || facts.scope == log::BatchScope::transactional;
+    sound.has_fault = !is_confirmed && rules.misses_offsets(next, facts);
+    if (sound.has_fault) break;
     next = facts.last_offset + 1;
   }
   return sound;

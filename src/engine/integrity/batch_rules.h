@@ -7,15 +7,20 @@
 // A base offset that moves within a gap of a compacted log cannot be detected on one replica.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
+#include "machines/log/batch_facts.h"
 #include "machines/log/epochs.h"
 #include "protocol/records/batch_scan.h"
 
 namespace highwater::engine {
+
+// Where a segment may lack offsets.
+enum class Gaps : std::uint8_t { anywhere, not_at_end, none };
 
 struct BatchRules {
   Offset base = 0;  // of the segment
@@ -24,9 +29,24 @@ struct BatchRules {
   Epoch epoch_max = INT32_MAX;
   bool is_compacted = false;
   Offset recovery_point = 0;  // only for a log that is not open, whose end is unknown
+  Gaps gaps = Gaps::anywhere;
+  Offset log_start = 0;  // offsets below it are never missing
+
+  bool misses_offsets(Offset next, const log::BatchFacts& batch) const {
+    return gaps == Gaps::none && batch.magic == records::current_magic && batch.base_offset > std::max(next, log_start);
+  }
 };
 
-enum class Fault : std::uint8_t { framing, checksum, offset_too_low, offset_too_high, leader_epoch, missing };
+enum class Fault : std::uint8_t {
+  framing,
+  checksum,
+  offset_too_low,
+  offset_too_high,
+  leader_epoch,
+  missing,
+  unreadable,
+  changed
+};
 std::string_view text_of(Fault fault);
 
 // `next` is the offset after the previous batch.
@@ -36,6 +56,7 @@ struct SoundPrefix {
   std::size_t bytes = 0;
   Offset next_offset = no_offset;
   bool has_fault = false;  // behind it
+  bool has_transactions = false;
 };
 // The batches of a read that may be served. One that follows a gap counts only once its successor confirms its offset;
 // the caller vouches for the offset of the first.

@@ -11,6 +11,8 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::size_t nearby_window_bytes = std::size_t{16} << 10;
+// After that the reader gets an error that it retries, and the check goes on.
+constexpr Duration txn_check_wait = Duration::from_seconds(2);
 
 // Ends a scan once a batch at or after `from` is confirmed by its successor.
 class UntilOffset final : public ScanObserver {
@@ -32,6 +34,9 @@ BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment)
   Partition& partition = *hosted.partition;
   BatchRules rules{.base = segment.base, .limit = SegmentAccess(partition.store()).limit_of(segment)};
   rules.is_compacted = partition.store().settings().cleanup_compact || partition.compacted_to.has_value();
+  rules.log_start = partition.store().start();
+  if (segment.extent == Segment::Extent::unknown && segment.sealed)
+    rules.gaps = rules.is_compacted ? Gaps::not_at_end : Gaps::none;
   // The epoch cache has no checksum either. Only another replica can tell which of the two is wrong.
   if (hosted.assignment.replicas.size() < 2) return rules;
   rules.epochs = partition.store().admission().epochs();
@@ -53,16 +58,20 @@ bool CheckedRead::may_skip_check(Offset from, NodeId reader) const {
   const Integrity& integrity = partition_.integrity;
   const auto sent = integrity.sent_unchecked.find(reader);
   const bool is_repeated = sent != integrity.sent_unchecked.end() && sent->second == from;
-  return from >= integrity.unchecked_end && integrity.damaged.empty() && !is_repeated;
+  return integrity.damaged.empty() && !is_repeated;
 }
 
-io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId reader) {
+io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId reader, Isolation isolation) {
   LogStore& store = partition_.store();
   if (auto in_memory = store.try_read(limits)) co_return std::move(*in_memory);
+  if (partition_.integrity.is_being_replaced) co_return std::unexpected(ErrorCode::kafka_storage_error);
+  const Segment& segment = SegmentAccess(store).holding(limits.from);
+  if (segment.extent == Segment::Extent::changed) co_return refuse(segment.base);
+  limits.is_checked = true;
   limits.may_stay_in_file = limits.may_stay_in_file && may_skip_check(limits.from, reader);
   auto found = co_await store.read(limits);
   if (found.has_value()) {
-    auto checked = co_await check(std::move(*found), limits);
+    auto checked = co_await check(std::move(*found), limits, isolation);
     co_return checked;
   }
   if (found.error() == StoreError::out_of_range) co_return std::unexpected(ErrorCode::offset_out_of_range);
@@ -71,7 +80,7 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId
   co_return damaged.has_value() ? refuse(*damaged) : std::unexpected(ErrorCode::kafka_storage_error);
 }
 
-io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimits limits) {
+io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimits limits, Isolation isolation) {
   const bool did_not_fit = found.bytes == 0 && limits.first == ReadLimits::FirstBatch::within_limit;
   if (did_not_fit || (found.bytes != 0 && found.slices.size() != 1)) co_return found;
   // Unless the read begins exactly at its offset, a wrong base offset or length may have hidden or moved a batch.
@@ -90,13 +99,39 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
   found.slices[0] = found.slices[0].part(0, sound.bytes);
   found.bytes = sound.bytes;
   found.next_offset = sound.next_offset;
-  co_return found;
+  if (isolation != Isolation::read_committed || !sound.has_transactions) co_return found;
+  auto confirmed = co_await keep_confirmed_transactions(std::move(found));
+  co_return confirmed;
+}
+
+io::Task<Result<LogRead, ErrorCode>> CheckedRead::keep_confirmed_transactions(LogRead found) {
+  const SegmentAccess access(partition_.store());
+  const std::uint64_t replacements = access.replacements();
+  const Slice batches = found.slices[0];
+  const auto first = records::load_be<std::int64_t>(batches.data());
+  const auto checked = co_await partition_.store().txn_index_check().check(first, reactor_.now() + txn_check_wait);
+  // The indexes may have forgotten transactions that these bytes still hold.
+  if (replacements != access.replacements()) co_return std::unexpected(ErrorCode::kafka_storage_error);
+  if (checked.until >= found.next_offset) co_return found;
+  found.bytes = 0;
+  records::BatchScanner scanner(batches.view());
+  while (const auto batch = scanner.next()) {
+    const log::BatchFacts facts = log::facts_of(*batch);
+    if (facts.base_offset >= checked.until && facts.scope == log::BatchScope::transactional) break;
+    found.bytes = scanner.position();
+    found.next_offset = facts.last_offset + 1;
+  }
+  found.slices[0] = batches.part(0, found.bytes);
+  if (found.bytes != 0) co_return found;
+  co_return checked.damaged_segment != no_offset ? refuse(checked.damaged_segment)
+                                                 : std::unexpected(ErrorCode::kafka_storage_error);
 }
 
 io::Task<std::optional<Offset>> CheckedRead::find_damage(Offset from, Offset until) {
   const SegmentAccess access(partition_.store());
   for (Segment* segment = &access.holding(from); segment != nullptr && segment->base <= until;) {
     const Offset base = segment->base;
+    if (segment->extent == Segment::Extent::changed) co_return base;
     const Segment::Pin pin(*segment);
     const BatchRules rules = rules_for(*segment);
     const ScanExtent extent{segment->offsets.lookup(from).position, segment->written, nearby_window_bytes};

@@ -2,8 +2,11 @@
 // fails: with KAFKA_STORAGE_ERROR, which clients retry, until it is known that no replica has a good copy, and then
 // with CORRUPT_MESSAGE.
 //
-// Zero-copy sends cannot be checked. They are allowed only for records that this process wrote or has scrubbed, and not
-// for a follower that repeats a fetch, which is what it does after it has rejected a batch.
+// So does a read at offsets that are missing, and a read_committed read of transactions whose outcome is not confirmed
+// (txn_index_check.h).
+//
+// Zero-copy sends cannot be checked. They are allowed only for pages that this process wrote (log_send.cc), and not for
+// a follower that repeats a fetch, which is what it does after it has rejected a batch.
 #pragma once
 
 #include "engine/integrity/batch_rules.h"
@@ -21,12 +24,13 @@ class CheckedRead {
       : reactor_(reactor), partitions_(partitions), hosted_(hosted), partition_(*hosted.partition) {}
 
   // `reader` is a follower, or no_node.
-  io::Task<Result<LogRead, ErrorCode>> read(ReadLimits limits, NodeId reader);
+  io::Task<Result<LogRead, ErrorCode>> read(ReadLimits limits, NodeId reader, Isolation isolation);
 
  private:
   bool may_skip_check(Offset from, NodeId reader) const;
   BatchRules rules_for(const Segment& segment) const;
-  io::Task<Result<LogRead, ErrorCode>> check(LogRead found, ReadLimits limits);
+  io::Task<Result<LogRead, ErrorCode>> check(LogRead found, ReadLimits limits, Isolation isolation);
+  io::Task<Result<LogRead, ErrorCode>> keep_confirmed_transactions(LogRead found);
   // Returns the segment with damage that touches the offsets [from, until].
   io::Task<std::optional<Offset>> find_damage(Offset from, Offset until);
   bool has_no_good_copy(Offset segment) const;

@@ -14,11 +14,6 @@ Segment* SegmentAccess::find(Offset base) const {
   return segment->base == base ? segment : nullptr;
 }
 
-Offset SegmentAccess::limit_of(const Segment& segment) const {
-  const Segment* next = after(segment.base);
-  return next != nullptr ? next->base : store_.written_end();
-}
-
 bool SegmentAccess::is_closed(const Segment& segment) const {
   const Segment* next = after(segment.base);
   return segment.sealed && next != nullptr && next->on_disk;
@@ -41,21 +36,45 @@ std::unique_ptr<Segment> SegmentAccess::make_segment(Offset base) const {
 
 io::Task<bool> SegmentAccess::exchange(Rewritten fresh) {
   const Segment* old = find(fresh.segment->base);
-  const bool is_busy = !store_.ready() || store_.replacing_ || store_.removing_;
-  if (is_busy || fresh.version != version() || old == nullptr || !is_closed(*old)) co_return false;
+  if (is_busy() || fresh.version != version() || old == nullptr || !is_closed(*old)) co_return false;
   Segment& segment = *fresh.segment;
   segment.aborted = old->aborted;
   segment.aborted_on_disk = old->aborted_on_disk;
   segment.written = segment.synced = segment.size;
   segment.on_disk = segment.sealed = true;
+  segment.log.note_disk_read();
 
   store_.replacing_ = true;
   const auto done = co_await swap_in(fresh);
   if (!done.has_value())
     store_.fence(fmt::format("repairing {} failed: {}", store_.directory_, io::io_error_text(done.error())));
-  store_.release_retired();
-  store_.replacing_ = false;
-  for (io::Promise<io::Done>& waiter : std::exchange(store_.idle_waiters_, {})) waiter.complete({});
+  if (fresh.has_gaps) store_.extents_.note_gap();
+  // If this fails, the segment is only repaired once more after the next start.
+  if (done.has_value()) (void)co_await store_.extents_.save();
+  store_.end_replacing();
+  co_return done.has_value();
+}
+
+io::Task<bool> SegmentAccess::add_empty(Offset base) {
+  const Segment& previous = holding(base);
+  if (is_busy() || previous.base >= base || !is_closed(previous)) co_return false;
+  std::unique_ptr<Segment> segment = make_segment(base);
+  segment->extent = Segment::Extent::unknown;
+  segment->check_times_from = base;
+  segment->on_disk = segment->sealed = true;
+  store_.replacing_ = true;
+  auto done = co_await store_.shared_.files.write_file(segment->log.path(), Slice());
+  if (done.has_value()) done = co_await store_.write_indexes(*segment);
+  if (done.has_value()) {
+    const auto number = static_cast<std::ptrdiff_t>(store_.number_after(base));
+    store_.segments_.insert(store_.segments_.begin() + number, std::move(segment));
+    ++store_.replacements_;
+    ++store_.cuts_;
+    store_.txn_index_check_.distrust_below(base);
+  } else {
+    (void)co_await store_.shared_.files.file_system().remove(segment->log.path());
+  }
+  store_.end_replacing();
   co_return done.has_value();
 }
 
@@ -71,6 +90,7 @@ io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
   store_.tail_.forget_below(limit_of(segment));
   ++store_.replacements_;
   ++store_.cuts_;  // aborts a compaction pass that has read the old file
+  store_.txn_index_check_.distrust_below(limit_of(segment));
 
   while (old.readers != 0 || old.log.in_use()) co_await store_.reactor_.sleep_until(store_.reactor_.now() + pause);
   store_.replaced_.clear();

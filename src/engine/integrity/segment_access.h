@@ -14,7 +14,10 @@ class SegmentAccess {
   explicit SegmentAccess(LogStore& store) : store_(store) {}
 
   // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
-  std::uint64_t version() const { return store_.cuts_ + store_.replacements_; }
+  std::uint64_t version() const { return store_.version(); }
+  std::uint64_t replacements() const { return store_.replacements_; }
+  // Meanwhile a segment's path may name another file.
+  bool is_replacing() const { return store_.replacing_; }
   // The segment that holds `offset`, or the first one.
   Segment& holding(Offset offset) const { return *store_.segment_at(offset); }
   // Null if no segment begins there.
@@ -22,7 +25,7 @@ class SegmentAccess {
   // Null behind the last one.
   Segment* after(Offset base) const { return store_.segment_after(base); }
   // The offsets in the segment's file are below this.
-  Offset limit_of(const Segment& segment) const;
+  Offset limit_of(const Segment& segment) const { return store_.limit_of(segment); }
   SegmentRules index_rules() const { return store_.segment_rules(); }
 
   // Whether the segment will never be appended to again, short of a truncation.
@@ -37,11 +40,15 @@ class SegmentAccess {
     std::unique_ptr<io::File> file;    // synced
     std::string path;
     std::uint64_t version = 0;  // when the old file was read
+    bool has_gaps = false;      // that no replica can fill
   };
   // Puts a file in the place of the closed segment with the same base. False if the log has changed or is busy.
   io::Task<bool> exchange(Rewritten fresh);
+  // Adds a closed segment without batches in a gap, to be repaired. False if the log is busy or the disk fails.
+  io::Task<bool> add_empty(Offset base);
 
  private:
+  bool is_busy() const { return !store_.ready() || store_.replacing_ || store_.removing_; }
   io::Task<io::IoStatus> swap_in(Rewritten& fresh);
 
   LogStore& store_;

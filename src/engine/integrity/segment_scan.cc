@@ -36,6 +36,9 @@ class Scan {
     }
     if (error_.has_value()) co_return std::unexpected(*error_);
     confirm_last();
+    const bool ends_in_damage = !damage_.empty() && damage_.back().end == extent_.end;
+    const bool ends_early = rules_.gaps != Gaps::anywhere && std::max(next_, rules_.log_start) < rules_.limit;
+    if (position_ == extent_.end && ends_early && !ends_in_damage) add_missing(position_, next_, rules_.limit, epoch_);
     co_return ScanReport{std::move(damage_), next_, epoch_};
   }
 
@@ -50,6 +53,7 @@ class Scan {
   struct Anchor {
     std::uint64_t position = 0;
     Offset offset = 0;
+    Epoch epoch = no_epoch;
   };
 
   void fail(io::IoError error) {
@@ -58,8 +62,16 @@ class Scan {
   }
 
   void confirm_last() {
-    if (last_.has_value()) observer_.on_sound_batch(last_->facts, last_->position);
+    if (!last_.has_value()) return;
+    const bool knows_previous = last_->position != extent_.begin || extent_.begin == 0;
+    if (knows_previous && rules_.misses_offsets(last_->next_before, last_->facts))
+      add_missing(last_->position, last_->next_before, last_->facts.base_offset, last_->epoch_before);
+    observer_.on_sound_batch(last_->facts, last_->position);
     last_.reset();
+  }
+
+  void add_missing(std::uint64_t position, Offset first, Offset past, Epoch epoch_before) {
+    if (damage_.size() + 1 < damaged_ranges_max) add({position, position, first, past, epoch_before, Fault::missing});
   }
 
   std::optional<Fault> check_window(SegmentScanner& scanner) {
@@ -76,7 +88,8 @@ class Scan {
 
   // Returns the fault at position_, or nothing at the end.
   io::Task<std::optional<Fault>> read_sound_batches() {
-    SegmentScanner scanner(reactor_, file_, position_, extent_.end, extent_.window_bytes);
+    SegmentScanner scanner(reactor_, file_, position_, extent_.end, extent_.window_bytes,
+                           SegmentScanner::Reader::checker);
     while (!is_stopped_) {
       const auto more = co_await scanner.load();
       if (!more.has_value()) fail(more.error());
@@ -96,9 +109,13 @@ class Scan {
       fail(file.error());
       co_return Slice();
     }
-    auto bytes = co_await (*file)->read(position, std::min(length, extent_.end - position));
-    if (!bytes.has_value()) fail(bytes.error());
-    co_return bytes.value_or(Slice());
+    auto read = co_await read_around_errors(**file, position, std::min(length, extent_.end - position));
+    if (!read.has_value()) {
+      fail(read.error());
+      co_return Slice();
+    }
+    first_unreadable_ = std::min(first_unreadable_, read->first_unreadable.value_or(UINT64_MAX));
+    co_return std::move(read->bytes);
   }
 
   // Where the batch ends by its length field, if that is within the file.
@@ -121,7 +138,7 @@ class Scan {
     // The damage hides offsets, so a gap is expected here.
     const bool is_sound = batch.has_value() && batch->first_field() >= next_ &&
                           !fault_of(*batch, batch->first_field(), rules_).has_value();
-    if (is_sound) co_return Anchor{position, batch->first_field()};
+    if (is_sound) co_return Anchor{position, batch->first_field(), log::facts_of(*batch).leader_epoch};
     search_budget_ -= bytes.size();
     co_return std::nullopt;
   }
@@ -164,7 +181,8 @@ class Scan {
 
   io::Task<void> skip_damage(Fault fault) {
     DamagedRange range = begin_range(fault);
-    const Slice header = co_await read(position_, records::log_overhead);
+    first_unreadable_ = UINT64_MAX;
+    const Slice header = co_await read(position_, records::size_up_to_magic);
     const auto end = declared_end(header.view(), position_);
     std::optional<Anchor> by_length;
     if (end.has_value()) by_length = co_await anchor_at(*end);
@@ -174,6 +192,8 @@ class Scan {
     const Anchor resume = is_last ? file_end : by_length.value_or(found.value_or(file_end));
     range.end = resume.position;
     range.past = resume.offset;
+    range.epoch = resume.epoch;
+    if (first_unreadable_ < range.end) range.fault = Fault::unreadable;
     if (by_length.has_value() && !found.has_value() && range.begin == position_ && !is_last) {
       const auto base = records::load_be<std::int64_t>(header.data());
       const bool has_plausible_base = base >= range.first && base < range.past;
@@ -181,6 +201,8 @@ class Scan {
       const bool may_have_moved =
           fault == Fault::leader_epoch && rules_.epochs.epoch_at(range.first) != rules_.epochs.epoch_at(range.past - 1);
       if (has_plausible_base && fault != Fault::offset_too_high && !may_have_moved) range.only_batch = base;
+      if (range.only_batch.has_value() && range.fault == Fault::checksum && header.size() == records::size_up_to_magic)
+        range.epoch = records::load_be<std::int32_t>(header.data() + records::header::leader_epoch);
     }
     add(range);
     distrusted_end_ = by_length.has_value() ? 0 : resume.position + distrusted_bytes;
@@ -192,6 +214,7 @@ class Scan {
     if (damage_.empty() || range.begin >= distrusted_end_) return damage_.push_back(range);
     damage_.back().end = range.end;
     damage_.back().past = range.past;
+    damage_.back().epoch = range.epoch;
   }
 
   io::Reactor& reactor_;
@@ -205,6 +228,7 @@ class Scan {
   std::optional<Unconfirmed> last_;
   std::uint64_t search_budget_;
   std::uint64_t distrusted_end_ = 0;
+  std::uint64_t first_unreadable_ = UINT64_MAX;
   std::vector<DamagedRange> damage_;
   std::optional<io::IoError> error_;
   bool is_stopped_ = false;

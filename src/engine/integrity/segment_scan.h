@@ -1,5 +1,6 @@
 // Finds the damaged byte ranges of one segment file, and the offsets that each one held. After a fault the scan resumes
-// at the next sound batch. It reads in windows and yields between them (rule L1).
+// at the next sound batch. A block that cannot be read is damage too, and missing offsets are a range without bytes. It
+// reads in windows and yields between them (rule L1).
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,8 @@ struct DamagedRange {
   Fault fault = Fault::framing;
   // Set if the range is exactly one batch whose base offset is still plausible.
   std::optional<Offset> only_batch = {};
+  // If known, a leader epoch whose batches at these offsets must be ours: that of the only batch, or of the next one.
+  Epoch epoch = no_epoch;
 };
 
 struct ScanReport {

@@ -52,6 +52,51 @@ TEST_CASE("every flipped bit of a segment is found, with the bytes and offsets t
   run(box.machine, flip_every_bit);
 }
 
+io::Task<void> lose_batches(StoreProgram& p) {
+  co_await open_empty(p);
+  p.append(4, 0, 1);
+  (void)co_await p.store.flush();
+  const std::string whole = p.disk.content(first_segment).value_or("");
+  const BatchRules rules{.limit = 4, .gaps = Gaps::none};
+  for (std::size_t first = 0; first < 4; ++first) {
+    for (std::size_t past = first + 1; past <= 4; ++past) {
+      const std::string rest = whole.substr(0, first * small_batch) + whole.substr(past * small_batch);
+      p.disk.put("/copy", rest);
+      PooledFile file(p.shared.files, "/copy");
+      const ScanExtent extent{.end = rest.size()};
+      ScanObserver observer;
+      const auto report = co_await scan_segment(p.reactor, file, extent, rules, observer);
+      REQUIRE(report.value().damage.size() == 1);
+      const DamagedRange& range = report->damage.front();
+      CHECK((range.fault == Fault::missing && range.begin == first * small_batch && range.end == range.begin));
+      CHECK((range.first == static_cast<Offset>(first) && range.past == static_cast<Offset>(past)));
+    }
+  }
+}
+
+TEST_CASE("batches that are missing from a log without gaps are found, wherever they were") {
+  Box box;
+  run(box.machine, lose_batches);
+}
+
+io::Task<void> break_one_block(StoreProgram& p) {
+  co_await open_empty(p);
+  p.append(40);
+  (void)co_await p.store.flush();
+  p.disk.break_block(first_segment, 5000);
+  const ScanReport report = co_await scan_first(p);
+  REQUIRE(report.damage.size() == 1);
+  const DamagedRange& range = report.damage.front();
+  CHECK(range.fault == Fault::unreadable);
+  CHECK((range.first == 4096 / 370 && range.past == 8192 / 370 + 1));
+  CHECK_FALSE(p.listener.fenced);
+}
+
+TEST_CASE("a block that cannot be read damages only the batches that touch it") {
+  Box box;
+  run(box.machine, break_one_block, {});
+}
+
 io::Task<void> look_up_in_damaged_log(StoreProgram& p) {
   co_await open_empty(p);
   p.append(4, 0, 1);

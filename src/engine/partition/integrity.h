@@ -9,14 +9,18 @@
 
 namespace highwater::engine {
 
+// The replica id of a Fetch that asks a log which failed to open for its sound batches. To Apache Kafka it is a
+// consumer.
+inline constexpr NodeId repairing_replica = -2;
+
 struct Integrity {
   enum class Damage : std::uint8_t { under_repair, no_good_copy };
   // By the base offset of the segment.
   std::map<Offset, Damage> damaged;
   // The log was refused as damaged when it was opened.
   bool failed_to_open = false;
-  // Records below it were written by an earlier process and have not been scrubbed since.
-  Offset unchecked_end = 0;
+  // Several segments are being replaced by those of a peer. A mixture of old and new ones must not be read.
+  bool is_being_replaced = false;
   // For each follower, the offset of its last fetch if that was served without a check.
   std::map<NodeId, Offset> sent_unchecked;
   // Tells this Partition from a later one of the same id. Assigned on first use by engine/repair.

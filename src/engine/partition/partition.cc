@@ -39,7 +39,7 @@ io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::op
     integrity.failed_to_open = opened.error().cause == OpenFailure::Cause::damage;
     co_return opened;
   }
-  integrity.unchecked_end = store_.end();
+  co_await store_.distrust_files(plan);
   high_watermark_ = std::clamp(high_watermark.value_or(store_.start()), store_.start(), store_.end());
   store_.admission().mutable_producers().on_high_watermark(high_watermark_);
   if (failed_)

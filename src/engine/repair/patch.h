@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -18,13 +18,14 @@ class Patch {
  public:
   // Whether a batch may reach beyond the range: true at the end of a log, where nothing follows.
   enum class End : std::uint8_t { fixed, open };
-  // Records below `log_start` are not needed.
-  Patch(const DamagedRange& range, Offset log_start, End end);
+  // Records below `log_start` are not needed. The range is shortened to the batches that fit into `bytes_max`.
+  Patch(const DamagedRange& range, Offset log_start, End end, std::uint64_t bytes_max = UINT64_MAX);
 
   const DamagedRange& range() const { return range_; }
   // Where the next fetch begins.
   Offset next() const { return next_; }
   bool is_complete() const { return next_ >= range_.past; }
+  bool is_shortened() const { return is_shortened_; }
   std::uint64_t bytes() const { return bytes_; }
   // Where each leader epoch begins among the batches taken.
   std::span<const log::EpochEntry> epochs() const { return epochs_; }
@@ -33,24 +34,22 @@ class Patch {
   // nothing, if the peer cannot supply the next batch.
   Result<std::vector<Slice>> take(const Slice& fetched, Offset high_watermark, const BatchRules& rules);
 
-  // A log that is not compacted must get every offset back, or exactly the bytes that it had.
+  // Whether these are the batches that the range had. In a compacted log no others may take their place: a tombstone or
+  // a marker that is gone on one side would leave its records on the other.
   bool fills_range(const BatchRules& rules) const;
-  // Whether the peer has compacted less and supplied records of a transaction that is not known to be committed. Our
-  // index may have forgotten that it was aborted, and readers would then get them.
-  bool may_restore_aborted(const BatchRules& rules) const;
 
  private:
-  void note_transaction(const log::BatchFacts& batch);
-  Result<void> check(const records::RawBatch& batch, const BatchRules& rules) const;
+  Result<void> check(const records::RawBatch& batch, Offset high_watermark, const BatchRules& rules) const;
+  bool has_room(std::uint64_t bytes) const;
 
   DamagedRange range_;
   End end_;
+  std::uint64_t bytes_max_;
   Offset next_;
   Offset taken_end_;  // one past the last batch taken
   std::uint64_t bytes_ = 0;
-  bool has_gaps_ = false;
-  bool has_aborted_ = false;
-  std::set<ProducerId> undecided_;
+  bool lacks_records_ = false;
+  bool is_shortened_ = false;
   std::vector<log::EpochEntry> epochs_;
 };
 

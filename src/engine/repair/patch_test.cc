@@ -10,14 +10,12 @@ namespace {
 constexpr std::size_t batch_bytes = 69;
 constexpr Offset committed = 100;
 
-Slice batches_at(std::initializer_list<Offset> offsets, Epoch epoch = 1, bool is_transactional = false) {
+Slice batches_at(std::initializer_list<Offset> offsets, Epoch epoch = 1) {
   std::vector<std::uint8_t> bytes;
   for (const Offset offset : offsets) {
     records::BatchOptions options;
     options.base_offset = offset;
     options.leader_epoch = epoch;
-    options.transactional = is_transactional;
-    if (is_transactional) options.producer_id = 7;
     records::NewRecord record;
     record.value = records::Nullable::of(as_bytes("v"));
     for (const std::uint8_t byte : records::single_record_batch(options, record)) bytes.push_back(byte);
@@ -45,7 +43,19 @@ TEST_CASE("a peer that has not committed the range, or lacks an offset, is no go
   CHECK_FALSE(patch.take({}, committed, {}).has_value());
   CHECK(patch.take(batches_at({10, 12}), committed, {}).has_value());
   CHECK_FALSE(patch.fills_range({}));
-  CHECK(patch.fills_range({.is_compacted = true}));
+}
+
+TEST_CASE("uncommitted batches are taken only if they are of the epoch that ours were") {
+  const DamagedRange range{.end = batch_bytes, .first = 10, .past = 11, .epoch = 2};
+  CHECK_FALSE(Patch(range, 0, Patch::End::fixed).take(batches_at({10}, 1), 0, {}).has_value());
+  CHECK(Patch(range, 0, Patch::End::fixed).take(batches_at({10}, 2), 0, {}).has_value());
+}
+
+TEST_CASE("missing batches are taken until the segment is full") {
+  const DamagedRange range{.begin = 500, .end = 500, .first = 10, .past = 13, .fault = Fault::missing};
+  Patch patch(range, 0, Patch::End::fixed, 2 * batch_bytes + 1);
+  CHECK(patch.take(batches_at({10, 11, 12}), committed, {}).value().size() == 2);
+  CHECK((patch.is_complete() && patch.is_shortened() && patch.fills_range({}) && patch.range().past == 12));
 }
 
 TEST_CASE("a compacted log gets back only the batch that it had") {
@@ -60,16 +70,17 @@ TEST_CASE("a compacted log gets back only the batch that it had") {
   CHECK(overwritten.is_complete());
 }
 
-TEST_CASE("a peer that has compacted less does not bring back records that may be aborted") {
+TEST_CASE("a peer that has compacted more or less cannot patch a compacted log") {
   const BatchRules compacted{.is_compacted = true};
-  const auto may_restore = [&](const Slice& fetched) {
+  const auto fills = [&](const Slice& fetched) {
     Patch patch({.end = 2 * batch_bytes, .first = 10, .past = 13}, 0, Patch::End::fixed);
     REQUIRE(patch.take(fetched, committed, compacted).has_value());
-    return patch.may_restore_aborted(compacted);
+    return patch.fills_range(compacted);
   };
-  CHECK(may_restore(batches_at({10, 11, 12}, 1, true)));
-  CHECK_FALSE(may_restore(batches_at({10, 12}, 1, true)));
-  CHECK_FALSE(may_restore(batches_at({10, 11, 12})));
+  CHECK(fills(batches_at({10, 12})));
+  CHECK_FALSE(fills(batches_at({10, 11, 12})));
+  CHECK_FALSE(fills(batches_at({12})));
+  CHECK_FALSE(fills(batches_at({40})));
 }
 
 TEST_CASE("the epochs of a patch correct the cache") {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/membership/broker_channel.h"
+#include "engine/partition/integrity.h"
 #include "link/call.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/fetch_request.h"
@@ -76,13 +77,18 @@ std::vector<PeerReader::Peer> PeerReader::peers_of(const TopicPartition& id) con
   return peers;
 }
 
-io::Task<Result<PeerReader::Fetched>> PeerReader::read(Query query) {
+io::Task<Result<PeerReader::Fetched, PeerReader::Problem>> PeerReader::read(Query query) {
   auto fetched = co_await fetch(query, no_node);
-  if (fetched.has_value() && fetched->error == api::ErrorCode::topic_authorization_failed)
+  if (fetched.has_value() && fetched->error == api::ErrorCode::topic_authorization_failed) {
     fetched = co_await fetch(query, self_);
-  if (fetched.has_value() && fetched->error != api::ErrorCode::none)
-    co_return failure(fmt::format("it responds with {}", api::error_name(fetched->error)));
-  co_return fetched;
+  } else if (fetched.has_value() && fetched->error == api::ErrorCode::kafka_storage_error) {
+    auto again = co_await fetch(query, repairing_replica);
+    if (again.has_value() && again->error == api::ErrorCode::none) fetched = std::move(again);
+  }
+  if (!fetched.has_value()) co_return std::unexpected(Problem{std::move(fetched.error().text)});
+  if (fetched->error == api::ErrorCode::none) co_return std::move(*fetched);
+  const std::string text = fmt::format("it responds with {}", api::error_name(fetched->error));
+  co_return std::unexpected(Problem{text, fetched->error});
 }
 
 io::Task<Result<PeerReader::Fetched>> PeerReader::fetch(Query query, NodeId as_replica) {

@@ -1,5 +1,6 @@
 // Reads committed batches from another replica, which may be an Apache broker. It sends a consumer's Fetch, which
 // followers serve too (KIP-392). That needs READ on the topic; without it, the leader is asked with a follower's Fetch.
+// A peer whose own log was refused as damaged is asked again as `repairing_replica`.
 #pragma once
 
 #include <string>
@@ -37,7 +38,11 @@ class PeerReader {
     Slice records = {};
     Offset high_watermark = no_offset;
   };
-  io::Task<Result<Fetched>> read(Query query);
+  struct Problem {
+    std::string text;
+    api::ErrorCode code = api::ErrorCode::none;  // if the peer has responded with one
+  };
+  io::Task<Result<Fetched, Problem>> read(Query query);
 
   void disconnect() { peers_.disconnect(); }
 

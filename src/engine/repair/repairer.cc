@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
+#include "engine/repair/compacted_repair.h"
 #include "engine/repair/handover.h"
 #include "engine/repair/scrubber.h"
 #include "engine/repair/segment_repair.h"
@@ -23,6 +25,8 @@ constexpr std::uint64_t retry_bytes_per_second = std::uint64_t{4} << 20;
 constexpr Duration false_alarm_pause = Duration::from_ms(20);
 // Elections and the repairs of peers get about six seconds before readers are told that the records are lost.
 constexpr std::uint32_t patient_attempts = 6;
+// Replicas that each cannot repair other damage pass the leadership around at most this often.
+constexpr Duration handover_pause = Duration::from_seconds(2);
 constexpr std::size_t logged_ranges_max = 5;
 
 }  // namespace
@@ -73,13 +77,20 @@ class Repairer::Impl final : public DamageListener {
     std::uint64_t segment_bytes = 0;
     bool is_confirmed = false;
     bool has_no_good_copy = false;
-    bool has_handed_over = false;
+    bool peer_has_copy = false;
+    std::optional<Instant> handed_over_at;
     bool has_warned = false;
   };
   enum class Next : std::uint8_t { done, again_now, again_later };
 
   void add(const Key& key) {
-    if (!jobs_.try_emplace(key).second) return;
+    const auto [job, is_new] = jobs_.try_emplace(key);
+    if (!is_new) {
+      // The leadership may have returned during the pause, and a reader waits.
+      const HostedPartition* hosted = targets_.find_online(key.first);
+      if (hosted != nullptr && job->second.peer_has_copy) hand_over_if_useful(*hosted, job->second);
+      return;
+    }
     due_.insert(key);
     resume();
   }
@@ -138,7 +149,7 @@ class Repairer::Impl final : public DamageListener {
     if (base == no_offset) {
       hand_over(*hosted);
       target = co_await targets_.of_refused_log(*hosted);
-    } else if (const Segment* segment = SegmentAccess(hosted->partition->store()).find(base)) {
+    } else if (Segment* segment = SegmentAccess(hosted->partition->store()).find(base)) {
       target = targets_.of_open_log(*hosted, *segment);
     }
     if (!target.has_value()) co_return target.error() == io::IoError::not_found ? Next::done : Next::again_later;
@@ -157,26 +168,43 @@ class Repairer::Impl final : public DamageListener {
     const bool has_other_replicas = hosted->assignment.replicas.size() > 1;
 
     SegmentRepair repair(reactor_, targets_, peers_, target);
-    const SegmentRepair::Outcome outcome = co_await repair.run(std::move(*damage));
-    switch (outcome) {
-      case SegmentRepair::Outcome::replaced:
-        ++counters_.repairs;
-        counters_.copied_bytes += repair.copied_bytes();
-        logger_.info("Repaired {} with {} bytes from other replicas", target.path(), repair.copied_bytes());
+    const DamagedRange last = damage->back();
+    RepairResult result = co_await repair.run(std::move(*damage));
+    const bool copies_log = result.outcome == RepairResult::Outcome::compacted_differently;
+    if (copies_log) {
+      CompactedRepair whole(reactor_, host_, targets_, peers_, target);
+      result = co_await whole.run(last, std::move(result.sources));
+    }
+    job.peer_has_copy = result.has_found_copy && result.outcome == RepairResult::Outcome::postponed;
+    switch (result.outcome) {
+      case RepairResult::Outcome::replaced:
+        note_repair(target, result, copies_log);
         // The next attempt checks the result: the log may be refused again, or other ranges may remain.
         if (!target.is_open()) host_.reopen(target.id);
         co_return Next::again_now;
-      case SegmentRepair::Outcome::no_good_copy:
+      case RepairResult::Outcome::segment_added:
+        co_return Next::again_now;
+      case RepairResult::Outcome::compacted_differently:
+      case RepairResult::Outcome::no_good_copy:
         // Of a sole replica that failed to open, everything has been said.
         if (!has_other_replicas && !target.is_open()) job.has_no_good_copy = true;
-        if (!has_other_replicas || job.attempts >= patient_attempts) note_no_good_copy(target, repair.problem(), job);
+        if (!has_other_replicas || job.attempts >= patient_attempts) note_no_good_copy(target, result.problem, job);
         break;
-      case SegmentRepair::Outcome::postponed:
+      case RepairResult::Outcome::postponed:
         if (job.attempts >= patient_attempts && !std::exchange(job.has_warned, true))
-          logger_.warn("The repair of {} is postponed: {}", target.path(), repair.problem());
+          logger_.warn("The repair of {} is postponed: {}", target.path(), result.problem);
         break;
     }
     co_return Next::again_later;
+  }
+
+  void note_repair(const SegmentTarget& target, const RepairResult& result, bool copies_log) {
+    ++counters_.repairs;
+    counters_.copied_bytes += result.copied_bytes;
+    logger_.info("Repaired {} with {} bytes from other replicas{}", target.path(), result.copied_bytes,
+                 copies_log ? "; they had compacted it differently, so the compacted part of the log was copied" : "");
+    if (result.leaves_gap)
+      logger_.warn("No replica has all offsets of {}; the rest counts as removed by compaction", target.path());
   }
 
   void confirm(HostedPartition& hosted, const SegmentTarget& target, const std::vector<DamagedRange>& damage,
@@ -190,8 +218,14 @@ class Repairer::Impl final : public DamageListener {
                       text_of(range.fault), range.end - range.begin, range.first, range.past - 1);
     }
     hosted.partition->integrity.damaged.try_emplace(target.rules.base, Integrity::Damage::under_repair);
-    // Only once: replicas that all lack a good copy would pass the leadership around.
-    if (!job.has_handed_over) job.has_handed_over = hand_over(hosted);
+    hand_over_if_useful(hosted, job);
+  }
+
+  // Again only while a peer has a good copy: replicas that all lack one would pass the leadership around.
+  void hand_over_if_useful(const HostedPartition& hosted, Job& job) {
+    const bool may_repeat =
+        job.peer_has_copy && job.handed_over_at.value_or(Instant()) + handover_pause <= reactor_.now();
+    if ((!job.handed_over_at.has_value() || may_repeat) && hand_over(hosted)) job.handed_over_at = reactor_.now();
   }
 
   bool hand_over(const HostedPartition& hosted) {
@@ -202,8 +236,10 @@ class Repairer::Impl final : public DamageListener {
 
   void note_no_good_copy(const SegmentTarget& target, const std::string& problem, Job& job) {
     if (!std::exchange(job.has_no_good_copy, true))
-      logger_.error("{} cannot be repaired for now ({}). The file stays as it is, and its readers get an error",
-                    target.path(), problem);
+      logger_.error(
+          "{} cannot be repaired for now ({}). The file stays as it is, and its readers get an error. Start the other "
+          "replicas, restore the file, or stop the broker and give up the records with `highwater accept-loss`",
+          target.path(), problem);
     HostedPartition* hosted = target.is_open() ? targets_.find_unchanged(target) : nullptr;
     if (hosted != nullptr) hosted->partition->integrity.damaged[target.rules.base] = Integrity::Damage::no_good_copy;
   }

@@ -53,19 +53,27 @@ io::Task<void> Scrubber::scrub_all() {
 io::Task<void> Scrubber::scrub_log(TopicPartition id) {
   HostedPartition* hosted = targets_.find_online(id);
   if (hosted == nullptr) co_return;
-  const Offset end = hosted->partition->store().written_end();
+  LogStore& store = hosted->partition->store();
+  const Offset end = store.written_end();
+  const SegmentTarget first = targets_.of_open_log(*hosted, *SegmentAccess(store).after(no_offset));
+  const bool is_checked = store.txn_index_check().checked_until(first.rules.base) == INT64_MAX;
+  outcomes_end_ = is_checked ? 0 : store.txn_index_check().distrusted_end();
   bool is_sound = true;
   for (Offset base = no_offset; hosted != nullptr; hosted = targets_.find_online(id)) {
-    const SegmentAccess access(hosted->partition->store());
-    const Segment* segment = access.after(base);
-    if (segment == nullptr || segment->base >= end) {
-      if (is_sound) hosted->partition->integrity.unchecked_end = 0;
-      break;
-    }
+    Segment* segment = SegmentAccess(hosted->partition->store()).after(base);
+    if (segment == nullptr || segment->base >= end) break;
     base = segment->base;
     const bool passed = co_await scrub_segment(targets_.of_open_log(*hosted, *segment));
     is_sound = is_sound && passed;
   }
+  TxnOutcomes outcomes = std::exchange(outcomes_, TxnOutcomes(0));
+  outcomes.cover(outcomes_end_);
+  hosted = targets_.find_unchanged(first);
+  if (hosted != nullptr && is_sound && !is_checked) hosted->partition->store().txn_index_check().check_with(outcomes);
+}
+
+void Scrubber::on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) {
+  if (batch.base_offset < outcomes_end_) outcomes_.add(batch);
 }
 
 io::Task<bool> Scrubber::scrub_segment(SegmentTarget target) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/integrity/checked_read.h"
+#include "engine/integrity/refused_read.h"
 #include "engine/integrity/segment_access.h"
 #include "engine/storage/file_names.h"
 #include "machines/log/limits.h"
@@ -11,6 +12,9 @@
 namespace highwater::engine {
 
 namespace {
+
+constexpr Duration roll_pause = Duration::from_ms(5);
+constexpr Duration roll_timeout = Duration::from_seconds(10);
 
 void fit_to_recovery_point(const SegmentTarget& target, ScanReport& report) {
   const BatchRules& rules = target.rules;
@@ -37,8 +41,7 @@ HostedPartition* SegmentTargets::find_online(const TopicPartition& id) {
 
 HostedPartition* SegmentTargets::find_refused(const TopicPartition& id) {
   HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
-  if (hosted == nullptr || hosted->state != HostedPartition::State::failed) return nullptr;
-  return hosted->partition->integrity.failed_to_open && hosted->found.log.has_value() ? hosted : nullptr;
+  return hosted != nullptr && is_refused(*hosted) ? hosted : nullptr;
 }
 
 HostedPartition* SegmentTargets::find_unchanged(const SegmentTarget& target) {
@@ -46,7 +49,8 @@ HostedPartition* SegmentTargets::find_unchanged(const SegmentTarget& target) {
   if (hosted == nullptr || hosted->partition->integrity.generation != target.generation) return nullptr;
   if (!target.is_open()) return hosted;
   const SegmentAccess access(hosted->partition->store());
-  return access.version() == target.version && access.find(target.rules.base) != nullptr ? hosted : nullptr;
+  if (access.version() != target.version || access.is_replacing()) return nullptr;
+  return access.find(target.rules.base) != nullptr ? hosted : nullptr;
 }
 
 SegmentTarget SegmentTargets::begin_target(HostedPartition& hosted) {
@@ -59,7 +63,8 @@ SegmentTarget SegmentTargets::begin_target(HostedPartition& hosted) {
   return target;
 }
 
-SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, const Segment& segment) {
+SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, Segment& segment) {
+  segment.log.note_disk_read();
   const SegmentAccess access(hosted.partition->store());
   SegmentTarget target = begin_target(hosted);
   target.version = access.version();
@@ -67,6 +72,8 @@ SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, const Segment
   target.log_start = hosted.partition->store().start();
   target.rules = batch_rules_of(hosted, segment);
   target.is_last = access.after(segment.base) == nullptr;
+  target.is_changed = segment.extent == Segment::Extent::changed;
+  target.segment_bytes = static_cast<std::uint64_t>(hosted.partition->store().settings().segment_bytes);
   return target;
 }
 
@@ -77,21 +84,23 @@ io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_log(HostedParti
   target.rules.recovery_point = found.recovery_point;
   target.rules.is_compacted = hosted.settings.cleanup_compact || found.compacted_to.has_value();
 
-  const auto entries = co_await files_.list(target.directory);
-  if (!entries.has_value()) co_return std::unexpected(entries.error());
-  std::vector<Offset> bases;  // ascending, like the names
-  for (const io::DirectoryEntry& entry : *entries) {
-    const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && name->suffix == suffix::log) bases.push_back(name->offset);
-  }
-  if (bases.empty()) co_return std::unexpected(io::IoError::not_found);
-  auto next = bases.end();
-  if (found.shutdown != Shutdown::clean) next = std::upper_bound(bases.begin() + 1, bases.end(), found.recovery_point);
-  target.is_last = next == bases.end();
-  target.rules.base = *(next - 1);
-  const Offset room = std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - target.rules.base);
-  target.rules.limit = target.is_last ? target.rules.base + room + 1 : *next;
+  const auto bases = co_await list_segments(reactor_.files(), target.directory);
+  if (!bases.has_value()) co_return std::unexpected(bases.error());
+  if (bases->empty()) co_return std::unexpected(io::IoError::not_found);
+  auto next = bases->end();
+  if (found.shutdown != Shutdown::clean) next = std::upper_bound(bases->begin() + 1, next, found.recovery_point);
+  const auto number = static_cast<std::size_t>(next - bases->begin()) - 1;
+  auto segment = co_await of_refused_segment(std::move(target), *bases, number);
+  co_return segment;
+}
 
+io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_segment(SegmentTarget other, std::vector<Offset> bases,
+                                                                         std::size_t number) {
+  SegmentTarget target = std::move(other);
+  target.is_last = number + 1 == bases.size();
+  target.rules.base = bases[number];
+  const Offset room = std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - target.rules.base);
+  target.rules.limit = target.is_last ? target.rules.base + room + 1 : bases[number + 1];
   const auto file = co_await files_.open(target.path(), io::OpenMode::read);
   if (!file.has_value()) co_return std::unexpected(file.error());
   const auto size = co_await (*file)->size();
@@ -100,11 +109,33 @@ io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_log(HostedParti
   co_return target;
 }
 
+io::Task<bool> SegmentTargets::close(SegmentTarget& target) {
+  if (!target.is_open()) co_return true;
+  for (const Instant deadline = reactor_.now() + roll_timeout; reactor_.now() < deadline;) {
+    HostedPartition* hosted = find_unchanged(target);
+    if (hosted == nullptr) break;
+    SegmentAccess access(hosted->partition->store());
+    const Segment& segment = *access.find(target.rules.base);
+    if (access.is_closed(segment)) {
+      target.size = segment.written;
+      target.rules.limit = access.limit_of(segment);
+      co_return true;
+    }
+    access.begin_closing(segment);
+    co_await reactor_.sleep_until(reactor_.now() + roll_pause);
+  }
+  co_return false;
+}
+
 io::Task<io::IoResult<std::vector<DamagedRange>>> SegmentTargets::find_damage(const SegmentTarget& target,
                                                                               ScanObserver& observer) {
+  const bool is_needed = target.is_open() && target.rules.limit > target.log_start;
+  if (is_needed && target.is_changed) co_return std::vector{target.whole(Fault::changed)};
   PooledFile file(files_, target.path());
   const ScanExtent extent{.end = target.size};
   auto report = co_await scan_segment(reactor_, file, extent, target.rules, observer);
+  if (!report.has_value() && report.error() == io::IoError::not_found && is_needed)
+    co_return std::vector{target.whole(Fault::missing)};
   if (!report.has_value()) co_return std::unexpected(report.error());
   if (!target.is_open()) fit_to_recovery_point(target, *report);
   co_return std::move(report->damage);

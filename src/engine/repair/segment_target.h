@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/integrity/segment_scan.h"
 #include "engine/partition/hosted_partitions.h"
@@ -20,9 +21,12 @@ struct SegmentTarget {
   Offset log_start = 0;
   BatchRules rules;
   bool is_last = false;
+  bool is_changed = false;          // Segment::Extent::changed
+  std::uint64_t segment_bytes = 0;  // segment.bytes
 
   bool is_open() const { return version.has_value(); }
   std::string path() const;
+  DamagedRange whole(Fault fault) const { return {0, size, rules.base, rules.limit, no_epoch, fault}; }
 };
 
 class SegmentTargets {
@@ -40,9 +44,14 @@ class SegmentTargets {
   // Null if the log was closed or the segment has changed other than by appends.
   HostedPartition* find_unchanged(const SegmentTarget& target);
 
-  SegmentTarget of_open_log(HostedPartition& hosted, const Segment& segment);
+  SegmentTarget of_open_log(HostedPartition& hosted, Segment& segment);
   // The segment in which recovery begins, the only one whose damage keeps a log from opening.
   io::Task<io::IoResult<SegmentTarget>> of_refused_log(HostedPartition& hosted);
+  // Segment `number` of the refused log that `other` belongs to.
+  io::Task<io::IoResult<SegmentTarget>> of_refused_segment(SegmentTarget other, std::vector<Offset> bases,
+                                                           std::size_t number);
+  // Rolls an active segment, and extends the target to what was appended meanwhile. False if the log has changed.
+  io::Task<bool> close(SegmentTarget& target);
 
   // For a refused log this adds records that are missing below the recovery point, and omits a torn write above it.
   io::Task<io::IoResult<std::vector<DamagedRange>>> find_damage(const SegmentTarget& target, ScanObserver& observer);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/integrity/checked_read.h"
+#include "engine/integrity/refused_read.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -145,6 +146,7 @@ bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>&
       outcomes[i].error = serving.error();
       continue;
     }
+    if (call.options.replica == repairing_replica && is_refused(**serving)) return false;
     Partition& partition = *(*serving)->partition;
     const Partition::ReadBounds bounds = partition.prepare_read(part, call.options, outcomes[i]);
     if (!bounds.readable || is_throttled(partition, call.options)) continue;
@@ -172,13 +174,20 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       continue;
     }
     HostedPartition& hosted = **serving;
+    // One partition per request, which bounds the response.
+    if (options.replica == repairing_replica && is_refused(hosted) && parts.size() == 1) {
+      hosted.users.begin();
+      outcome = co_await read_refused_log(reactor_, hosted, part);
+      hosted.users.end();
+      continue;
+    }
     Partition& partition = *hosted.partition;
     const Partition::ReadBounds bounds = partition.prepare_read(part, options, outcome);
     if (!bounds.readable || is_throttled(partition, options)) continue;
     hosted.users.begin();
     const ReadLimits limits = budget.limits(part, bounds.upper);
     CheckedRead checked(reactor_, partitions_, hosted);
-    auto found = co_await checked.read(limits, options.replica);
+    auto found = co_await checked.read(limits, options.replica, options.isolation);
     hosted.users.end();
     if (!found.has_value()) {
       outcome = {};

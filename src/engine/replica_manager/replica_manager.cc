@@ -270,6 +270,11 @@ HostedPartitions& ReplicaManager::hosted() { return impl_->partitions; }
 
 void ReplicaManager::reopen(const TopicPartition& partition) { impl_->opener.reopen(partition); }
 
+io::Future<Result<void>> ReplicaManager::note_compacted(const Partition& partition, Offset end) {
+  const Partition::Identity& identity = partition.identity();
+  return impl_->log_dirs.note_compacted({{identity.directory, identity.topic, identity.id.index}, end});
+}
+
 ReplicaManagerCounters ReplicaManager::counters() const {
   return {.partitions = impl_->partition_counters,
           .store = impl_->store_counters,

@@ -162,6 +162,8 @@ class ReplicaManager {
   HostedPartitions& hosted();
   // Tries again to open a log that failed to open.
   void reopen(const TopicPartition& partition);
+  // Writes the log's entry in the cleaner's checkpoint.
+  io::Future<Result<void>> note_compacted(const Partition& partition, Offset end);
   // Immutable, so any core may read it.
   const std::vector<LogDirs::Directory>& directories() const;
   Partition* find(const TopicPartition& partition);

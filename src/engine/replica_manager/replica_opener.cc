@@ -91,6 +91,8 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
     if (const auto latest = store.admission().epochs().latest();
         latest && latest->epoch > hosted.assignment.leader_epoch)
       partitions_.report_suspect(hosted.assignment.partition, store.segment_base_of(latest->start_offset));
+    for (const Offset base : store.contradicted_segments())
+      partitions_.report_suspect(hosted.assignment.partition, base);
     const std::size_t directory = hosted.partition->identity().directory;
     if (health_.directory(directory).id != hosted.assignment.directory)
       misplaced_.push_back({hosted.assignment.partition, directory});

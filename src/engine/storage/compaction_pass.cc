@@ -23,6 +23,8 @@ namespace {
 constexpr std::size_t scan_window_bytes = std::size_t{1} << 20;
 // So much is synced at a time: more would keep the syncs of others waiting.
 constexpr std::uint64_t sync_bytes = std::uint64_t{1} << 20;
+// How long a pass waits for the check of transactions before it asks its guide again.
+constexpr Duration check_step = Duration::from_ms(100);
 
 std::vector<log::CompletedTxn> as_txns(const std::vector<AbortedTxn>& aborted) {
   std::vector<log::CompletedTxn> txns;
@@ -166,6 +168,12 @@ bool CompactionPass::failed(const std::string& what, IoError error) {
   return stop(End::fenced);
 }
 
+// A block that cannot be read is damage, which is repaired.
+bool CompactionPass::read_failed(const Segment& segment, IoError error) {
+  if (error != IoError::media || cuts_ != store_.cuts_ || !store_.ready()) return failed(segment.log.path(), error);
+  return stop(End::damaged, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
+}
+
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
   const bool may = co_await guide_.after(bytes);
   if (may && store_.ready() && cuts_ == store_.cuts_) co_return true;
@@ -255,6 +263,25 @@ void CompactionPass::take_window(const SegmentScanner& scanner, const std::vecto
   }
 }
 
+// With a wrong transaction index, aborted records would overwrite committed ones, or committed ones be removed.
+io::Task<bool> CompactionPass::check_transactions() {
+  TxnIndexCheck& indexes = store_.txn_index_check();
+  for (const Work::Batch& batch : work_->batches) {
+    if (!batch.raw.has_header() || !batch.raw.view().is_transactional()) continue;
+    const Offset base = batch.raw.first_field();
+    if (base < 0 || base >= store_.written_end()) break;  // the worker reports it
+    while (indexes.checked_until(base) == base) {
+      const auto checked = co_await indexes.check(base, reactor_.now() + check_step);
+      if (checked.damaged_segment != no_offset)
+        co_return stop(End::damaged, fmt::format("{} is damaged, so the transactions at offset {} cannot be checked",
+                                                 offset_file_name(checked.damaged_segment, suffix::log), base));
+      const bool goes_on = co_await go_on(0);
+      if (!goes_on) co_return false;
+    }
+  }
+  co_return cuts_ == store_.cuts_ || stop(End::cut_short);
+}
+
 namespace {
 
 std::vector<records::RawBatch> batches_of(SegmentScanner& scanner) {
@@ -287,17 +314,20 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
 io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
   const Segment::Pin pin(segment);
   auto loaded = co_await store_.load_indexes(segment);
-  if (!loaded.has_value()) co_return failed(segment.log.path(), loaded.error());
-  const std::uint64_t start = segment.offsets.lookup(terms_.dirty.begin).position;
-  SegmentScanner scanner(reactor_, segment.log, start, segment.written, scan_window_bytes,
+  if (!loaded.has_value()) co_return read_failed(segment, loaded.error());
+  const auto start = co_await store_.look_up(segment, terms_.dirty.begin);
+  if (!start.has_value()) co_return read_failed(segment, start.error());
+  SegmentScanner scanner(reactor_, segment.log, start->position, segment.written, scan_window_bytes,
                          SegmentScanner::Reader::worker);
   while (!work_->trouble.has_value() && !work_->is_full) {
     auto more = co_await scanner.load();
-    if (!more.has_value()) co_return failed(segment.log.path(), more.error());
+    if (!more.has_value()) co_return read_failed(segment, more.error());
     if (!*more) break;
     const std::vector<records::RawBatch> batches = batches_of(scanner);
     const std::uint64_t bytes = bytes_of(batches);
     take_window(scanner, batches);
+    const bool is_checked = co_await check_transactions();
+    if (!is_checked) co_return false;
     co_await io::on_worker(reactor_, work_, &Work::note_keys);
     report_.bytes_of_keys += bytes;
     const bool goes_on = co_await go_on(bytes);
@@ -371,11 +401,13 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
   SegmentScanner scanner(reactor_, segment.log, 0, segment.written, scan_window_bytes, SegmentScanner::Reader::worker);
   for (;;) {
     auto more = co_await scanner.load();
-    if (!more.has_value()) co_return failed(segment.log.path(), more.error());
+    if (!more.has_value()) co_return read_failed(segment, more.error());
     if (!*more) break;
     const std::vector<records::RawBatch> batches = batches_of(scanner);
     const std::uint64_t bytes = bytes_of(batches);
     take_window(scanner, batches);
+    const bool is_checked = co_await check_transactions();
+    if (!is_checked) co_return false;
     work_->has_file = output.same == nullptr;
     co_await io::on_worker(reactor_, work_, &Work::sift);
     report_.bytes_read += bytes;
@@ -386,7 +418,12 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
     if (goes_on) goes_on = co_await go_on(bytes);
     if (!goes_on) co_return false;
   }
-  co_return ended_well(segment, scanner);
+  if (!ended_well(segment, scanner)) co_return false;
+  // The new segment would hide the loss.
+  const bool ends_early = work_->next_offset < work_->segment_end && work_->segment_end > store_.start();
+  if (segment.extent == Segment::Extent::changed || (segment.extent == Segment::Extent::unknown && ends_early))
+    co_return stop(End::damaged, fmt::format("{} lacks batches", segment.log.path()));
+  co_return true;
 }
 
 // What stays of the window.
@@ -440,7 +477,7 @@ io::Task<bool> CompactionPass::copy_same(Output& output) {
   for (std::uint64_t position = 0; goes_on && position < output.segment->size;) {
     const auto length = std::min<std::uint64_t>(SegmentScanner::window_bytes, output.segment->size - position);
     auto bytes = co_await store_.read_bytes(old, position, static_cast<std::size_t>(length));
-    if (!bytes.has_value()) co_return failed(old.log.path(), bytes.error());
+    if (!bytes.has_value()) co_return read_failed(old, bytes.error());
     if (bytes->size() != length && cuts_ != store_.cuts_) co_return stop(End::cut_short);
     if (bytes->size() != length)
       co_return stop(End::damaged, fmt::format("{} ends at byte {}", old.log.path(), position + bytes->size()));

@@ -76,6 +76,8 @@ class CompactionPass {
   Segment* find(Offset base);
   void expect_aborted(Offset from, Offset end);
   void take_window(const SegmentScanner& scanner, const std::vector<records::RawBatch>& batches);
+  io::Task<bool> check_transactions();
+  bool read_failed(const Segment& segment, io::IoError error);
   bool ended_well(Segment& segment, const SegmentScanner& scanner);
   bool stop(End why, std::string trouble = {});
   bool failed(const std::string& what, io::IoError error);

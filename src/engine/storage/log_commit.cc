@@ -179,6 +179,8 @@ io::Task<IoStatus> LogStore::begin_segment(Segment& segment) {
   }
   auto epochs = co_await save_epochs();
   if (!epochs.has_value()) co_return epochs;
+  auto extents = co_await extents_.save();
+  if (!extents.has_value()) co_return extents;
   auto file = co_await segment.log.use(io::OpenMode::create_truncate);
   if (!file.has_value()) co_return std::unexpected(file.error());
   // The name must be durable before anything in the file is called durable.

@@ -212,7 +212,7 @@ io::Task<Result<void>> LogLoader::clean_up(std::vector<io::DirectoryEntry> entri
   std::vector<std::string> doomed;
   std::set<Offset> logs;
   for (const io::DirectoryEntry& entry : entries) {
-    if (entry.is_directory) continue;
+    if (entry.is_directory || entry.name == extents_name) continue;
     const auto name = parse_offset_file_name(entry.name);
     if (entry.name.ends_with(suffix::deleted)) {
       if (!entry.name.ends_with(".checkpoint.deleted")) doomed.push_back(entry.name);

@@ -30,14 +30,6 @@ MaybeFound find_in_legacy(const records::RawBatch& raw, std::int64_t timestamp, 
   }
 }
 
-// A damaged batch must fail a lookup: it may hold the result, or seem to end the search.
-bool is_sound_within(const records::RawBatch& raw, Offset first, Offset limit) {
-  if (raw.first_field() < first || raw.first_field() >= limit) return false;
-  if (raw.is_current()) return raw.has_header() && raw.view().crc_ok() && raw.view().last_offset() < limit;
-  const records::LegacyView entry(raw.bytes);
-  return entry.well_formed() && entry.crc_ok();
-}
-
 // The first record of a batch at or after `timestamp` and `from`; nothing when there is none, or when the rest cannot
 // be read.
 class BatchSearch {
@@ -106,13 +98,15 @@ io::Task<MaybeFound> LogStore::find_in_batch(records::RawBatch raw, Slice holder
   co_return search.found();
 }
 
-io::Task<Result<MaybeFound, StoreError>> LogStore::find_in(Segment& segment, std::uint64_t position, Wanted wanted) {
-  SegmentScanner scanner(reactor_, segment.log, position, segment.written);
-  const Segment* following = segment_after(segment.base);
-  const Offset limit = following != nullptr ? following->base : written_end_;
+// A damaged batch must fail a lookup: it may hold the result, or seem to end the search.
+io::Task<Result<MaybeFound, StoreError>> LogStore::find_in(Segment& segment, Offset near, Wanted wanted) {
+  const auto place = co_await look_up(segment, near);
+  if (!place.has_value()) co_return std::unexpected(StoreError::unreadable);
+  SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
+  const Offset limit = limit_of(segment);
   for (Offset next = segment.base;;) {
     auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(StoreError::fenced);
+    if (!more.has_value()) co_return std::unexpected(StoreError::unreadable);
     if (!*more && scanner.end() != records::ScanEnd::clean) co_return std::unexpected(StoreError::unreadable);
     if (!*more) co_return MaybeFound{};
     while (const auto batch = scanner.next()) {
@@ -133,6 +127,56 @@ io::Task<Result<MaybeFound, StoreError>> LogStore::find_in(Segment& segment, std
   }
 }
 
+// Of the batches from check_times_from on. Clears `index_fits` if an entry would lead a lookup past one of them.
+io::Task<Result<TimestampOffset, StoreError>> LogStore::count_largest(Segment& segment, bool& index_fits) {
+  const auto place = co_await look_up(segment, segment.check_times_from.value_or(segment.base));
+  if (!place.has_value()) co_return std::unexpected(StoreError::unreadable);
+  const Offset limit = limit_of(segment);
+  SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
+  TimestampOffset largest{-1, segment.base};
+  for (Offset next = segment.base;;) {
+    const auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(StoreError::unreadable);
+    if (!*more) {
+      const bool lacks_end = segment.extent == Segment::Extent::unknown && next < limit && limit > start();
+      if (lacks_end || scanner.end() != records::ScanEnd::clean) co_return std::unexpected(StoreError::unreadable);
+      co_return largest;
+    }
+    while (const auto batch = scanner.next()) {
+      if (!is_sound_within(*batch, next, limit)) co_return std::unexpected(StoreError::unreadable);
+      const log::BatchFacts facts = log::facts_of(*batch);
+      next = facts.last_offset + 1;
+      if (facts.max_timestamp <= largest.timestamp) continue;
+      largest = {facts.max_timestamp, facts.last_offset};
+      index_fits = index_fits && segment.times.lookup(largest.timestamp - 1).offset <= largest.offset;
+    }
+  }
+}
+
+// A lookup skips a segment by its largest timestamp, which for a loaded one is only what the time index says.
+io::Task<Result<void, StoreError>> LogStore::check_times(Segment& segment) {
+  const auto loaded = co_await load_indexes(segment);
+  if (!loaded.has_value() || segment.extent == Segment::Extent::changed)
+    co_return std::unexpected(StoreError::unreadable);
+  if (!segment.check_times_from.has_value()) co_return Result<void, StoreError>{};
+  const std::uint64_t cuts = cuts_;
+  const Offset limit = limit_of(segment);
+  bool index_fits = true;
+  auto largest = co_await count_largest(segment, index_fits);
+  if (!largest.has_value()) co_return std::unexpected(largest.error());
+  const auto is_appended = [&] { return !segment.sealed && segment.largest.offset >= limit; };
+  if (!index_fits || (largest->timestamp != segment.largest.timestamp && !is_appended())) {
+    const auto renewed = co_await renew_indexes(segment);
+    if (!renewed.has_value()) co_return std::unexpected(StoreError::unreadable);
+    if (segment.times.last().timestamp > largest->timestamp) largest = segment.times.last();
+  }
+  if (cuts != cuts_ && !segment.sealed) co_return std::unexpected(StoreError::unreadable);
+  if (!is_appended() || largest->timestamp >= segment.largest.timestamp) segment.largest = *largest;
+  segment.largest_is_counted = true;
+  segment.check_times_from.reset();
+  co_return Result<void, StoreError>{};
+}
+
 io::Task<Result<MaybeFound, StoreError>> LogStore::find_by_time(std::int64_t timestamp, Offset upper) {
   for (;;) {
     const std::uint64_t replacements = replacements_;
@@ -146,11 +190,11 @@ io::Task<Result<MaybeFound, StoreError>> LogStore::look_for_time(std::int64_t ti
   for (Segment* at = segment_after(-1); at != nullptr && at->base < upper; at = segment_after(at->base)) {
     Segment& segment = *at;
     const Segment::Pin pin(segment);
-    auto loaded = co_await load_indexes(segment);
-    if (!loaded.has_value()) co_return std::unexpected(StoreError::fenced);
+    const auto checked = co_await check_times(segment);
+    if (!checked.has_value()) co_return std::unexpected(checked.error());
     if (segment.largest.timestamp < timestamp) continue;
-    const Offset near = std::max(segment.times.lookup(timestamp).offset, wanted.from);
-    auto found = co_await find_in(segment, segment.offsets.lookup(near).position, wanted);
+    const Offset near = std::max(segment.times.safely_before(timestamp), wanted.from);
+    auto found = co_await find_in(segment, near, wanted);
     if (!found.has_value() || found->has_value()) co_return found;
   }
   co_return MaybeFound{};
@@ -168,8 +212,8 @@ io::Task<Result<MaybeFound, StoreError>> LogStore::look_for_largest_time() {
   std::optional<TimestampOffset> largest;
   for (Segment* at = segment_after(-1); at != nullptr; at = segment_after(at->base)) {
     const Segment::Pin pin(*at);
-    auto loaded = co_await load_indexes(*at);
-    if (!loaded.has_value()) co_return std::unexpected(StoreError::fenced);
+    const auto checked = co_await check_times(*at);
+    if (!checked.has_value()) co_return std::unexpected(checked.error());
     if (!largest.has_value() || at->largest.timestamp > largest->timestamp) largest = at->largest;
   }
   // Of records without a timestamp the first one counts, with -1, as with Kafka (UnifiedLog.fetchOffsetByTimestamp).
@@ -177,7 +221,7 @@ io::Task<Result<MaybeFound, StoreError>> LogStore::look_for_largest_time() {
   Segment& segment = *segment_at(largest->offset);
   const Segment::Pin pin(segment);
   const Wanted wanted{largest->timestamp, segment.base, end()};
-  auto found = co_await find_in(segment, segment.offsets.lookup(largest->offset).position, wanted);
+  auto found = co_await find_in(segment, largest->offset, wanted);
   co_return found;
 }
 

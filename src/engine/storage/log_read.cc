@@ -29,6 +29,18 @@ Segment* LogStore::segment_after(Offset base) const {
   return after == segments_.end() ? nullptr : after->get();
 }
 
+Offset LogStore::limit_of(const Segment& segment) const {
+  const Segment* next = segment_after(segment.base);
+  return next != nullptr ? next->base : written_end_;
+}
+
+io::Task<void> LogStore::distrust_files(OpenPlan plan) {
+  for (const auto& segment : segments_)
+    if (segment->written != 0) segment->log.note_disk_read();
+  txn_index_check_.distrust_below(end());
+  co_await extents_.load(plan);
+}
+
 std::optional<LogRead> LogStore::try_read(const ReadLimits& limits) {
   if (limits.from >= limits.upper) {
     LogRead nothing;
@@ -63,7 +75,7 @@ io::Task<Result<LogRead, StoreError>> LogStore::read(ReadLimits limits) {
       // The segment may have gone while it was looked at.
       if (limits.from < start()) co_return std::unexpected(StoreError::out_of_range);
       // Too many open files, for example, says nothing about this log.
-      if (found.error() != IoError::media) co_return std::unexpected(StoreError::unreadable);
+      if (found.error() != IoError::media || limits.is_checked) co_return std::unexpected(StoreError::unreadable);
       fence(fmt::format("reading {} failed: {}", segment->log.path(), io::io_error_text(found.error())));
       co_return std::unexpected(StoreError::fenced);
     }
@@ -107,7 +119,11 @@ io::Task<IoStatus> LogStore::load_indexes(Segment& segment) {
   if (good && offsets.size() == segment.offsets.size() * OffsetIndex::entry_size &&
       times.size() == segment.times.size() * TimeIndex::entry_size)
     segment.indexes_are_saved();
-  if (!segment.largest_is_counted) segment.largest = segment.times.last();
+  segment.indexes_were_read = true;
+  if (!segment.largest_is_counted) {
+    segment.largest = segment.times.last();
+    segment.check_times_from = segment.times.safely_before(INT64_MAX);
+  }
   segment.indexes_are_loaded(segment.sealed ? Segment::Eviction::allowed : Segment::Eviction::never);
   co_return IoStatus{};
 }
@@ -130,6 +146,8 @@ io::Task<IoStatus> LogStore::rebuild_indexes(Segment& segment) {
   const Segment* next = segment_after(segment.base);
   const Offset limit = next != nullptr ? next->base : segment.base + log::relative_offset_max + 1;
   Offset end = segment.base;
+  const std::uint64_t cuts = cuts_;
+  segment.log.note_disk_read();
   SegmentScanner scanner(reactor_, fresh.log, 0, segment.written);
   for (bool sound = true; sound;) {
     auto loaded = co_await scanner.load();
@@ -144,7 +162,9 @@ io::Task<IoStatus> LogStore::rebuild_indexes(Segment& segment) {
       fresh.note(facts, segment_rules());
     }
   }
+  if (cuts != cuts_ && !segment.sealed) co_return std::unexpected(IoError::other);
   fresh.finish_times();
+  segment.indexes_have_changed();
   segment.offsets = std::move(fresh.offsets);
   segment.times = std::move(fresh.times);
   co_return IoStatus{};
@@ -155,8 +175,21 @@ io::Task<io::IoResult<Slice>> LogStore::read_bytes(Segment& segment, std::uint64
   if (!file.has_value()) co_return std::unexpected(file.error());
   auto cached = (*file)->try_read(position, length);
   if (cached.has_value() && cached->has_value()) co_return std::move(**cached);
+  segment.log.note_disk_read();
   auto bytes = co_await (*file)->read(position, length);
   co_return bytes;
+}
+
+// The batches before an unreadable block are still served.
+io::Task<io::IoResult<Slice>> LogStore::read_window(Segment& segment, std::uint64_t position, std::size_t length,
+                                                    ReadLimits limits) {
+  auto bytes = co_await read_bytes(segment, position, length);
+  if (bytes.has_value() || bytes.error() != IoError::media || !limits.is_checked) co_return bytes;
+  auto file = co_await segment.log.use();
+  if (!file.has_value()) co_return std::unexpected(file.error());
+  auto read = co_await read_around_errors(**file, position, length);
+  if (!read.has_value()) co_return std::unexpected(read.error());
+  co_return std::move(read->bytes);
 }
 
 namespace {
@@ -198,34 +231,38 @@ Cut cut_window(ByteView window, const ReadLimits& limits) {
 
 }  // namespace
 
-namespace {
-
-// Whether a batch of the segment can begin with these bytes. Old formats name their last offset, not the first.
-bool looks_like_batch(ByteView bytes, std::uint64_t room, Offset base, Offset end) {
-  const records::BatchView batch(bytes);
-  const bool known = batch.magic() >= 0 && batch.magic() <= records::current_magic;
-  const bool fits = batch.declared_length() > 0 && static_cast<std::uint64_t>(batch.declared_length()) < room;
-  return known && fits && batch.base_offset() >= base && batch.base_offset() < end;
+// Ours and newer versions of Kafka name the last offset of that very batch. Older ones may name a later one, and then
+// only the checksum tells a batch from other bytes.
+io::Task<io::IoResult<bool>> LogStore::is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header) {
+  const records::BatchView batch(header.view());
+  const std::int64_t size = std::int64_t{batch.declared_length()} + static_cast<std::int64_t>(records::log_overhead);
+  if (batch.base_offset() < segment.base || batch.base_offset() > entry.offset) co_return false;
+  if (batch.magic() == records::current_magic ? batch.last_offset() == entry.offset
+                                              : batch.base_offset() == entry.offset)
+    co_return true;
+  if (size <= 0 || static_cast<std::uint64_t>(size) > segment.written - entry.position) co_return false;
+  const auto bytes = co_await read_bytes(segment, entry.position, static_cast<std::size_t>(size));
+  if (!bytes.has_value()) co_return std::unexpected(bytes.error());
+  const auto whole = records::BatchScanner(bytes->view()).next();
+  co_return whole.has_value() && is_sound_within(*whole, segment.base, entry.offset + 1);
 }
-
-}  // namespace
 
 // Where to look for `from`. An index carries no checksum, and one that points anywhere else than to a batch at or below
 // what was asked for would hide records that are there: it is made anew. (Kafka believes it.)
 io::Task<io::IoResult<LogStore::BatchPlace>> LogStore::look_up(Segment& segment, Offset from) {
-  BatchPlace place{segment.offsets.lookup(from).position, {}};
-  if (place.position + records::batch_header_size > segment.written) co_return place;
+  OffsetPosition entry = segment.offsets.lookup(from);
+  const auto has_header = [&] { return entry.position + records::batch_header_size <= segment.written; };
+  while (entry.position != 0 && !has_header()) entry = segment.offsets.lookup(entry.offset - 1);
+  BatchPlace place{entry.position, {}};
+  if (!has_header()) co_return place;
   auto bytes = co_await read_bytes(segment, place.position, records::batch_header_size);
   if (!bytes.has_value()) co_return std::unexpected(bytes.error());
   if (bytes->size() < records::batch_header_size) co_return place;
   place.header = std::move(*bytes);
-  if (place.position == 0 || !segment.sealed) co_return place;
-  const Segment* next = segment_after(segment.base);
-  const Offset end = next != nullptr ? next->base : written_end_;
-  const records::BatchView batch(place.header.view());
-  const bool above = batch.magic() == records::current_magic && batch.base_offset() > from;
-  const std::uint64_t room = segment.written - place.position;
-  if (!above && looks_like_batch(place.header.view(), room, segment.base, end)) co_return place;
+  if (place.position == 0 || (!segment.sealed && !segment.indexes_were_read)) co_return place;
+  const auto is_right = co_await is_indexed_batch(segment, entry, place.header);
+  if (!is_right.has_value()) co_return std::unexpected(is_right.error());
+  if (*is_right) co_return place;
   auto renewed = co_await renew_indexes(segment);
   if (!renewed.has_value()) co_return std::unexpected(renewed.error());
   co_return BatchPlace{segment.offsets.lookup(from).position, {}};
@@ -273,20 +310,20 @@ io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLim
   result.next_offset = limits.from;
   auto loaded = co_await load_indexes(segment);
   if (!loaded.has_value()) co_return std::unexpected(loaded.error());
+  if (limits.may_stay_in_file) {
+    auto pointed = co_await point_into_file(segment, limits);
+    if (!pointed.has_value() || pointed->bytes > 0) co_return pointed;
+  }
   auto indexed = co_await look_up(segment, limits.from);
   if (!indexed.has_value()) co_return std::unexpected(indexed.error());
   auto begin = co_await skip_large_batches(segment, *indexed, limits.from);
   if (!begin.has_value()) co_return std::unexpected(begin.error());
   std::uint64_t position = *begin;
-  if (limits.may_stay_in_file) {
-    auto pointed = co_await point_into_file(segment, position, limits);
-    if (!pointed.has_value() || pointed->bytes > 0) co_return pointed;
-  }
   std::size_t slack = 2 * static_cast<std::size_t>(settings_.index_interval_bytes) + records::batch_header_size;
   while (position < segment.written) {
     const std::uint64_t left = segment.written - position;
     const auto length = static_cast<std::size_t>(std::min<std::uint64_t>(left, limits.max_bytes + slack));
-    auto bytes = co_await read_bytes(segment, position, length);
+    auto bytes = co_await read_window(segment, position, length, limits);
     if (!bytes.has_value()) co_return std::unexpected(bytes.error());
     const Cut cut = cut_window(bytes->view(), limits);
     if (cut.end > cut.start) {

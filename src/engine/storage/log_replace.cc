@@ -93,17 +93,24 @@ io::Task<bool> LogStore::replace_segments(Replacement fresh) {
     co_return false;
   }
   replacing_ = true;
-  auto done = co_await take_names(*fresh.segment, suffix::cleaned, suffix::swap);
+  auto done = co_await extents_.begin_change(fresh.old.front(), fresh.old.back());
+  if (done.has_value()) done = co_await take_names(*fresh.segment, suffix::cleaned, suffix::swap);
   // Nothing has changed yet, and a start undoes the rest.
-  const bool has_room = done.has_value() || done.error() != IoError::no_space;
+  const bool has_room =
+      done.has_value() || (done.error() != IoError::no_space && done.error() != IoError::too_many_files);
   if (!has_room) co_await remove_cleaned(fresh.old.front());
   if (done.has_value()) done = co_await swap_in(fresh);
   if (!done.has_value() && has_room)
     fence(fmt::format("replacing segments of {} failed: {}", directory_, io::io_error_text(done.error())));
+  if (!fenced()) co_await extents_.end_change();
+  end_replacing();
+  co_return done.has_value();
+}
+
+void LogStore::end_replacing() {
   release_retired();
   replacing_ = false;
   for (io::Promise<io::Done>& waiter : std::exchange(idle_waiters_, {})) waiter.complete({});
-  co_return done.has_value();
 }
 
 io::Task<IoStatus> LogStore::take_names(const Segment& segment, std::string_view from, std::string_view to) {

@@ -73,11 +73,16 @@ io::Task<void> read_large_runs(StoreProgram& p) {
   REQUIRE(little.has_value());
   CHECK(little->file.file == nullptr);
   CHECK(little->next_offset == 700);
+  // Those reads have brought the pages back from the disk, unchecked.
+  p.disk.conditions().cold_ppm = 0;
+  auto again = co_await p.store.read(large_read(300, 700));
+  REQUIRE(again.has_value());
+  CHECK(again->file.file == nullptr);
 }
 
 }  // namespace
 
-TEST_CASE("a large read is a part of the file, cut at a batch and below the limit") {
+TEST_CASE("a large read is a part of the file, cut at a batch and below the limit, until the disk was read") {
   Box box;
   run(box.machine, read_large_runs, one_segment());
 }

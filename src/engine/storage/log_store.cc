@@ -89,6 +89,7 @@ std::int64_t LogStore::segment_ms() const {
 }
 
 void LogStore::roll_if_due(const log::BatchFacts& facts) {
+  if (facts.base_offset > end() && facts.magic == records::current_magic) extents_.note_gap();
   const Segment& active = *segments_.back();
   const SegmentRules rules = segment_rules();
   log::ActiveSegment state;

@@ -27,7 +27,9 @@
 #include "engine/storage/leaving_files.h"
 #include "engine/storage/open_files.h"
 #include "engine/storage/segment.h"
+#include "engine/storage/segment_extents.h"
 #include "engine/storage/tail.h"
+#include "engine/storage/txn_index_check.h"
 #include "engine/storage/written_bytes.h"
 #include "foundation/base/log.h"
 #include "foundation/base/result.h"
@@ -192,6 +194,10 @@ class LogStore final : private io::TurnEndHook {
   io::Task<Result<std::optional<Found>, StoreError>> find_largest_time();
   // Aborted transactions that touch [from, upper).
   std::vector<AbortedTxn> aborted_between(Offset from, Offset upper) const;
+  // After open(), for a log whose readers check it: what was loaded is compared with the batches before it is used.
+  io::Task<void> distrust_files(OpenPlan plan);
+  std::vector<Offset> contradicted_segments() const { return extents_.contradicted(); }
+  TxnIndexCheck& txn_index_check() { return txn_index_check_; }
 
   // Cuts the log so that it ends at `end` (a follower that diverged, a raft log); waits for the file. Nobody appends
   // meanwhile. Below the log's start it begins anew at `end`, as in UnifiedLog.truncateTo; only a negative offset is
@@ -263,6 +269,8 @@ class LogStore final : private io::TurnEndHook {
   friend class LogLoader;
   friend class CompactionPass;
   friend class SegmentAccess;
+  friend class SegmentExtents;
+  friend class TxnIndexCheck;
 
   // Appending and group commit: log_store.cc, log_commit.cc.
   void at_turn_end() override;
@@ -329,13 +337,19 @@ class LogStore final : private io::TurnEndHook {
     Offset from;
     Offset upper;  // below it
   };
-  io::Task<Result<std::optional<Found>, StoreError>> find_in(Segment& segment, std::uint64_t position, Wanted wanted);
+  io::Task<Result<std::optional<Found>, StoreError>> find_in(Segment& segment, Offset near, Wanted wanted);
+  io::Task<Result<void, StoreError>> check_times(Segment& segment);
+  io::Task<Result<TimestampOffset, StoreError>> count_largest(Segment& segment, bool& index_fits);
   io::Task<Result<std::optional<Found>, StoreError>> look_for_time(std::int64_t timestamp, Offset upper);
   io::Task<Result<std::optional<Found>, StoreError>> look_for_largest_time();
 
   // Reading: log_read.cc.
   Segment* segment_at(Offset offset) const;
   Segment* segment_after(Offset base) const;  // null behind the last one
+  // The offsets in the segment's file are below this.
+  Offset limit_of(const Segment& segment) const;
+  // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
+  std::uint64_t version() const { return 2 * (cuts_ + replacements_) + (replacing_ ? 1 : 0); }
   // Number of the first segment behind `base`: segments in front may go while a loop over them waits.
   std::size_t number_after(Offset base) const;
   io::Task<io::IoStatus> load_indexes(Segment& segment);
@@ -347,15 +361,18 @@ class LogStore final : private io::TurnEndHook {
     Slice header;  // empty: not read yet
   };
   io::Task<io::IoResult<BatchPlace>> look_up(Segment& segment, Offset from);
+  io::Task<io::IoResult<bool>> is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header);
   io::Task<io::IoResult<std::uint64_t>> skip_large_batches(Segment& segment, BatchPlace place, Offset from);
   std::unexpected<io::IoError> damaged(Segment& segment, Offset from);
   io::IoResult<LogRead> ends_too_early(Segment& segment, LogRead nothing);
   io::Task<io::IoResult<LogRead>> read_segment(Segment& segment, ReadLimits limits);
-  io::Task<io::IoResult<LogRead>> point_into_file(Segment& segment, std::uint64_t position, ReadLimits limits);
+  io::Task<io::IoResult<LogRead>> point_into_file(Segment& segment, ReadLimits limits);
   io::Task<io::IoResult<std::optional<std::uint64_t>>> find_first(Segment& segment, std::uint64_t position,
                                                                   Offset from);
   OffsetPosition end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const;
   io::Task<io::IoResult<Slice>> read_bytes(Segment& segment, std::uint64_t position, std::size_t length);
+  io::Task<io::IoResult<Slice>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
+                                            ReadLimits limits);
 
   // Truncation: log_truncate.cc.
   io::Task<io::IoStatus> cut_active(Offset end, std::uint64_t position);
@@ -381,6 +398,7 @@ class LogStore final : private io::TurnEndHook {
   io::Task<io::IoStatus> take_names(const Segment& segment, std::string_view from, std::string_view to);
   io::Task<void> remove_cleaned(Offset base);
   io::Task<io::IoStatus> rename_old(Offset covered_end);
+  void end_replacing();
   bool may_replace(const Replacement& fresh) const;
   io::Task<std::int64_t> first_in(Segment& segment);
 
@@ -409,6 +427,8 @@ class LogStore final : private io::TurnEndHook {
   std::uint64_t replacements_ = 0;                  // a search that saw one come begins anew
   std::uint64_t cuts_ = 0;                          // at the end of the log
   bool replacing_ = false;
+  SegmentExtents extents_{*this};
+  TxnIndexCheck txn_index_check_{*this};
   Tail tail_;
   std::vector<Staged> staged_;
   WriteAhead ahead_;

@@ -108,7 +108,9 @@ io::Task<IoStatus> LogStore::refresh_largest(Segment& segment) {
 io::Task<io::IoResult<TimestampOffset>> LogStore::largest_from(Segment& segment, Offset from) {
   TimestampOffset largest{-1, segment.base};
   if (segment.size == 0 || !segment.on_disk) co_return largest;
-  SegmentScanner scanner(reactor_, segment.log, segment.offsets.lookup(from).position, segment.written);
+  const auto place = co_await look_up(segment, from);
+  if (!place.has_value()) co_return std::unexpected(place.error());
+  SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
   for (;;) {
     auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(more.error());
@@ -202,7 +204,9 @@ io::Task<io::IoResult<Offset>> LogStore::cut_whole(Offset end_offset) {
   CutPoint point{.last_end = active.base};
   std::uint64_t position = 0;
   if (end_offset > active.base) {
-    SegmentScanner scanner(reactor_, active.log, active.offsets.lookup(end_offset - 1).position, active.written);
+    const auto place = co_await look_up(active, end_offset - 1);
+    if (!place.has_value()) co_return std::unexpected(place.error());
+    SegmentScanner scanner(reactor_, active.log, place->position, active.written);
     auto found = co_await find_cut(scanner, active.base, active_end, end_offset);
     if (!found.has_value()) co_return std::unexpected(found.error());
     point = *found;

@@ -93,6 +93,9 @@ class PooledFile {
 
   const std::string& path() const { return path_; }
   bool in_use() const { return uses_ != 0; }
+  // Some read may have gone to the disk, so a cached page need not be one that this process wrote.
+  void note_disk_read() { had_disk_read_ = true; }
+  bool had_disk_read() const { return had_disk_read_; }
   // The same file, open already under a name that it is about to lose. It must not be closed before it has its own.
   Use adopt(std::unique_ptr<io::File> file);
   // Closes it if it is open; nobody may be using it.
@@ -106,6 +109,7 @@ class PooledFile {
   std::unique_ptr<io::File> file_;
   std::unique_ptr<io::File> direct_;
   bool lacks_direct_ = false;
+  bool had_disk_read_ = false;
   std::size_t uses_ = 0;
   PooledFile* older_ = nullptr;
   PooledFile* newer_ = nullptr;

@@ -82,6 +82,7 @@ void Segment::reset() {
   first_timestamp.reset();
   largest = {-1, base};
   largest_is_counted = true;
+  check_times_from.reset();
 }
 
 bool Segment::offset_index_full(const SegmentRules& rules) const {

@@ -73,6 +73,14 @@ class Segment {
   bool aborted_on_disk = false;  // there is a file of them
   Slice start_snapshot;          // producers when it was begun, until the file is written
 
+  // Whether offsets may be absent from a closed segment. trusted: this process wrote it, or segment_extents.h confirms
+  // its size. unknown: it must reach the next segment. changed: its size is not the recorded one.
+  enum class Extent : std::uint8_t { trusted, unknown, changed };
+  Extent extent = Extent::trusted;
+  bool indexes_were_read = false;  // from files, which have no checksum
+  // Set until `largest` and the end of the time index were compared with the batches from this offset on.
+  std::optional<Offset> check_times_from;
+
   // The batch comes next in the file. Counts it and makes the index entries that are due (one batch behind, as Kafka).
   void note(const log::BatchFacts& batch, const SegmentRules& rules);
   // The time index ends with the largest timestamp of the segment.
@@ -104,6 +112,7 @@ class Segment {
 
   // The files of the indexes hold just what memory holds; forgotten with the first entry more or less.
   void indexes_are_saved() { saved_ = Saved{offsets.size(), times.size(), aborted.entries().size()}; }
+  void indexes_have_changed() { saved_.reset(); }
   // One that holds nothing any more is written too, else its old entries would come back.
   bool has_aborted_file() const { return aborted_on_disk || !aborted.entries().empty(); }
   // The files whose content is not on the disk yet.

@@ -88,6 +88,12 @@ TimestampOffset TimeIndex::lookup(std::int64_t timestamp) const {
   return {entry.timestamp, base_ + entry.relative};
 }
 
+// Entries rise, so a wrong one is bounded by its neighbours: the second last below `timestamp` is early enough.
+Offset TimeIndex::safely_before(std::int64_t timestamp) const {
+  const auto at = std::ranges::lower_bound(entries_, timestamp, {}, &Entry::timestamp);
+  return at - entries_.begin() < 2 ? base_ : base_ + (at - 2)->relative;
+}
+
 void TimeIndex::truncate_to(Offset offset) {
   const auto from =
       std::ranges::lower_bound(entries_, offset - base_, {}, [](const Entry& e) -> std::int64_t { return e.relative; });

@@ -77,6 +77,8 @@ class TimeIndex {
   void maybe_append(TimestampOffset entry);
   // The last entry at or below `timestamp`; (-1, base) when there is none.
   TimestampOffset lookup(std::int64_t timestamp) const;
+  // An offset with no record at or after `timestamp` before it, even if one entry is wrong.
+  Offset safely_before(std::int64_t timestamp) const;
   void truncate_to(Offset offset);
   void clear() { entries_ = {}; }
 

@@ -13,12 +13,23 @@
 
 namespace highwater::engine {
 
+// Whether the batch has a valid checksum and its offsets lie within [first, limit).
+bool is_sound_within(const records::RawBatch& raw, Offset first, Offset limit);
+
+struct PartlyRead {
+  Slice bytes;
+  std::optional<std::uint64_t> first_unreadable = {};  // position in the file
+};
+// As File::read, but a block that gives IoError::media is returned as bytes that no check accepts.
+io::Task<io::IoResult<PartlyRead>> read_around_errors(io::File& file, std::uint64_t position, std::size_t length);
+
 class SegmentScanner {
  public:
   static constexpr std::size_t window_bytes = std::size_t{512} << 10;
 
-  // Who looks at the batches. Windows for the worker are loaded with File::read_for_worker.
-  enum class Reader : std::uint8_t { loop, worker };
+  // Who looks at the batches. Windows for the worker are loaded with File::read_for_worker, those for a
+  // checker with read_around_errors().
+  enum class Reader : std::uint8_t { loop, worker, checker };
 
   // Both must outlive the scanner. `end` is how far the file is to be believed.
   SegmentScanner(io::Reactor& reactor, PooledFile& file, std::uint64_t position, std::uint64_t end,

@@ -58,6 +58,8 @@ struct ReadLimits {
   // whole: the first batch comes even when it is larger than max_bytes.
   enum class FirstBatch : std::uint8_t { within_limit, whole } first = FirstBatch::within_limit;
   bool may_stay_in_file = false;  // nobody will look at the bytes, they are only sent: LogRead::file
+  // The caller checks the batches and has damage repaired, so an unreadable block does not fence the log.
+  bool is_checked = false;
 };
 
 class Tail {

@@ -11,6 +11,17 @@ void TxnIndex::truncate_to(Offset offset) {
   while (!entries_.empty() && entries_.back().last_offset >= offset) entries_.pop_back();
 }
 
+void TxnIndex::keep_possible(Offset base, Offset limit) {
+  std::erase_if(entries_, [base, limit](const AbortedTxn& txn) {
+    return txn.last_offset < base || txn.last_offset >= limit || txn.last_stable_offset > txn.last_offset + 1;
+  });
+}
+
+void TxnIndex::replace_below(Offset offset, std::span<const AbortedTxn> entries) {
+  std::erase_if(entries_, [offset](const AbortedTxn& txn) { return txn.last_offset < offset; });
+  entries_.insert(entries_.begin(), entries.begin(), entries.end());
+}
+
 TxnIndex::Search TxnIndex::collect(Offset fetch_offset, Offset upper_bound, std::vector<AbortedTxn>& found) const {
   for (const AbortedTxn& txn : entries_) {
     if (txn.last_offset >= fetch_offset && txn.first_offset < upper_bound) found.push_back(txn);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "foundation/base/bytes.h"
@@ -27,6 +28,10 @@ class TxnIndex {
   void append(const AbortedTxn& txn) { entries_.push_back(txn); }
   // Keeps the entries whose marker lies below `offset`.
   void truncate_to(Offset offset);
+  // Drops the entries that a segment with the offsets [base, limit) cannot have.
+  void keep_possible(Offset base, Offset limit);
+  // Replaces the entries whose marker lies below `offset`.
+  void replace_below(Offset offset, std::span<const AbortedTxn> entries);
   void clear() { entries_.clear(); }
 
   enum class Search : std::uint8_t { complete, goes_on };

@@ -1,10 +1,13 @@
 #include "tools/verify/comparison.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
+#include "machines/log/batch_facts.h"
 #include "protocol/records/legacy.h"
 #include "protocol/records/record_reader.h"
 
@@ -25,14 +28,15 @@ std::uint64_t digest_of(const records::Record& record, Epoch epoch) {
 }
 
 template <class Reader>
-bool add_records(Reader& reader, Epoch epoch, bool is_transactional, std::deque<LogEntry>& entries) {
+bool add_records(Reader& reader, Epoch epoch, const LogEntry& of_batch, std::deque<LogEntry>& entries) {
   for (;;) {
     const auto next = reader.next();
     if (!next.has_value()) return false;
     if (!next->has_value()) return true;
     const records::Record& record = **next;
-    const bool may_vanish = is_transactional || !record.key.present || !record.value.present;
-    entries.push_back({record.offset, digest_of(record, epoch), hash_of(record.key.bytes), may_vanish});
+    const bool may_vanish = of_batch.may_vanish || !record.key.present || !record.value.present;
+    entries.push_back({record.offset, digest_of(record, epoch), hash_of(record.key.bytes), may_vanish,
+                       of_batch.overwrites, of_batch.visibility});
   }
 }
 
@@ -40,37 +44,61 @@ std::string lacks(NodeId broker, Offset offset) { return fmt::format("broker {} 
 
 }  // namespace
 
-bool add_entries(const records::RawBatch& batch, Compaction compaction, std::deque<LogEntry>& entries) {
+Visibility AbortFilter::next(const records::RawBatch& batch) {
+  const log::BatchFacts facts = log::facts_of(batch);
+  for (; !ahead_.empty() && ahead_.begin()->first <= facts.last_offset; ahead_.erase(ahead_.begin()))
+    hidden_.insert(ahead_.begin()->second);
+  if (facts.marker.has_value() && facts.marker->outcome == log::TxnOutcome::abort) hidden_.erase(facts.producer_id);
+  const bool is_data = facts.kind == log::BatchKind::data && facts.scope == log::BatchScope::transactional;
+  return is_data && hidden_.contains(facts.producer_id) ? Visibility::aborted : Visibility::shown;
+}
+
+bool add_entries(const records::RawBatch& batch, Compaction compaction, AbortFilter* filter,
+                 std::deque<LogEntry>& entries) {
   if (!batch.is_current()) {
     const records::LegacyView entry(batch.bytes);
     if (!entry.well_formed() || !entry.crc_ok()) return false;
     records::LegacyReader reader(batch.bytes);
-    if (compaction == Compaction::on) return add_records(reader, no_epoch, false, entries);
+    if (compaction == Compaction::on) return add_records(reader, no_epoch, {}, entries);
     entries.push_back({.offset = entry.last_offset(), .digest = hash_of(batch.bytes)});
     return true;
   }
   if (!batch.has_header() || !batch.view().crc_ok()) return false;
   const records::BatchView view = batch.view();
+  Visibility visibility = view.is_transactional() ? Visibility::unknown : Visibility::shown;
+  if (filter != nullptr) visibility = filter->next(batch);
   if (compaction == Compaction::off) {
-    entries.push_back({.offset = view.last_offset(), .digest = hash_of(batch.bytes)});
+    entries.push_back({.offset = view.last_offset(), .digest = hash_of(batch.bytes), .visibility = visibility});
     return true;
   }
+  const LogEntry of_batch{.may_vanish = view.is_control() || visibility != Visibility::shown,
+                          .overwrites = !view.is_control() && visibility != Visibility::aborted,
+                          .visibility = visibility};
   records::RecordReader reader(view);
-  return add_records(reader, view.leader_epoch(), view.is_transactional() || view.is_control(), entries);
+  return add_records(reader, view.leader_epoch(), of_batch, entries);
 }
 
 std::optional<std::string> ReplicaComparison::compare(std::span<const Held> replicas) {
   const Held& first = *std::ranges::find_if(replicas, [](const Held& held) { return held.entry.has_value(); });
   const LogEntry entry = first.entry.value_or(LogEntry{});
-  unexplained_.erase(entry.key);
+  if (entry.overwrites) unexplained_.erase(entry.key);
+  std::vector<std::string> differences;
   for (const Held& other : replicas) {
-    if (other.entry.has_value()) {
-      if (other.entry->digest == entry.digest) continue;
-      return fmt::format("brokers {} and {} differ at offset {}", first.broker, other.broker, entry.offset);
+    if (!other.entry.has_value()) {
+      if (compaction_ == Compaction::off) differences.push_back(lacks(other.broker, entry.offset));
+      if (compaction_ == Compaction::on && !entry.may_vanish) unexplained_[entry.key] = {entry.offset, other.broker};
+    } else if (other.entry->digest != entry.digest) {
+      differences.push_back(
+          fmt::format("brokers {} and {} differ at offset {}", first.broker, other.broker, entry.offset));
+    } else if (other.entry->visibility != entry.visibility && other.entry->visibility != Visibility::unknown &&
+               entry.visibility != Visibility::unknown) {
+      const bool is_first = entry.visibility == Visibility::aborted;
+      differences.push_back(fmt::format("offset {} is aborted on broker {} but not on broker {}", entry.offset,
+                                        is_first ? first.broker : other.broker,
+                                        is_first ? other.broker : first.broker));
     }
-    if (compaction_ == Compaction::off) return lacks(other.broker, entry.offset);
-    if (!entry.may_vanish) unexplained_[entry.key] = {entry.offset, other.broker};
   }
+  if (!differences.empty()) return fmt::format("{}", fmt::join(differences, "; "));
   if (unexplained_.size() <= unexplained_max) return std::nullopt;
   return fmt::format("more than {} keys are compacted on some replicas only; try again later", unexplained_max);
 }

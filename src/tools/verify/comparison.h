@@ -1,16 +1,20 @@
 // Compares the replicas of one partition offset by offset. Pure.
 //
 // Without compaction they must hold the same batches, byte for byte. Compacted replicas are compared by record, and one
-// may lack a record that compaction can have removed: an overwritten one, a tombstone, or part of a transaction.
+// may lack a record that compaction can have removed: an overwritten or aborted one, a tombstone or a marker. All must
+// agree on which transactions are aborted.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "foundation/base/ids.h"
 #include "protocol/records/batch_scan.h"
@@ -19,16 +23,36 @@ namespace highwater::tools {
 
 enum class Compaction : std::uint8_t { off, on };
 
+// What a read_committed consumer of the replica makes of a batch. Unknown at and above the last stable offset.
+enum class Visibility : std::uint8_t { shown, aborted, unknown };
+
+// Applies the aborted transactions of one fetch response to its batches, as consumers do.
+class AbortFilter {
+ public:
+  // The producer id of each by its first offset.
+  explicit AbortFilter(std::multimap<Offset, ProducerId> aborted) : ahead_(std::move(aborted)) {}
+  // For each batch, in order. It must be sound.
+  Visibility next(const records::RawBatch& batch);
+
+ private:
+  std::multimap<Offset, ProducerId> ahead_;
+  std::set<ProducerId> hidden_;
+};
+
 // A batch, or a record of a compacted log.
 struct LogEntry {
   Offset offset = 0;  // of a batch: its last
   std::uint64_t digest = 0;
   std::uint64_t key = 0;  // hash
   bool may_vanish = false;
+  bool overwrites = true;  // earlier records of its key
+  Visibility visibility = Visibility::shown;
 };
 
 // Appends the batch's entries. False if it is corrupt.
-bool add_entries(const records::RawBatch& batch, Compaction compaction, std::deque<LogEntry>& entries);
+// Without a filter, the visibility of transactional batches is unknown.
+bool add_entries(const records::RawBatch& batch, Compaction compaction, AbortFilter* filter,
+                 std::deque<LogEntry>& entries);
 
 class ReplicaComparison {
  public:
@@ -41,7 +65,7 @@ class ReplicaComparison {
     NodeId broker = no_node;
     std::optional<LogEntry> entry;
   };
-  // What each replica holds at one offset; at least one holds something. Offsets must rise. Returns a difference.
+  // What each replica holds at one offset; at least one holds something. Offsets must rise. Returns the differences.
   std::optional<std::string> compare(std::span<const Held> replicas);
   // The first record that a replica lacks although no later one has overwritten it.
   std::optional<std::string> unexplained() const;

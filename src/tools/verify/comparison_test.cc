@@ -18,6 +18,22 @@ TEST_CASE("without compaction every batch must be on every replica") {
   CHECK(compare_two(comparison, {2, 7}, std::nullopt) == "broker 2 lacks offset 2");
 }
 
+TEST_CASE("every replica that differs is named, also in what is aborted") {
+  ReplicaComparison comparison(Compaction::off);
+  const LogEntry aborted{.offset = 4, .visibility = Visibility::aborted};
+  const std::array<ReplicaComparison::Held, 3> held{{{1, LogEntry{.offset = 4}}, {2, aborted}, {3, std::nullopt}}};
+  CHECK(comparison.compare(held) == "offset 4 is aborted on broker 2 but not on broker 1; broker 3 lacks offset 4");
+  CHECK_FALSE(compare_two(comparison, aborted, LogEntry{.offset = 4, .visibility = Visibility::unknown}).has_value());
+}
+
+TEST_CASE("an aborted record does not explain a missing one") {
+  ReplicaComparison comparison(Compaction::on);
+  CHECK_FALSE(compare_two(comparison, {.offset = 0, .key = 5}, std::nullopt).has_value());
+  const LogEntry aborted{.offset = 1, .key = 5, .may_vanish = true, .overwrites = false};
+  CHECK_FALSE(compare_two(comparison, aborted, std::nullopt).has_value());
+  CHECK(comparison.unexplained() == "broker 2 lacks offset 0");
+}
+
 TEST_CASE("a compacted replica may lack only what was overwritten or may vanish") {
   ReplicaComparison comparison(Compaction::on);
   CHECK_FALSE(compare_two(comparison, {.offset = 0, .key = 5}, std::nullopt).has_value());

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "link/call.h"
@@ -16,6 +17,7 @@ namespace {
 using api::ErrorCode;
 
 constexpr std::int32_t fetch_bytes = 1 << 20;
+constexpr std::int8_t read_committed = 1;
 constexpr Duration patience = Duration::from_seconds(15);
 
 }  // namespace
@@ -24,6 +26,8 @@ Result<ReplicaStream::Fetched> ReplicaStream::fetch(Offset from, std::int32_t ma
   const auto channel = session_->wait(session_->cluster().channel(broker_));
   if (!channel.has_value()) return failure(fmt::format("broker {} cannot be reached", broker_));
   messages::FetchRequest request;
+  const bool is_stable = from < last_stable_offset_;
+  request.isolation_level = is_stable ? read_committed : 0;
   request.max_bytes = max_bytes;
   auto& topic = request.topics.emplace_back();
   topic.topic_id = partition_.topic_id;
@@ -41,8 +45,20 @@ Result<ReplicaStream::Fetched> ReplicaStream::fetch(Offset from, std::int32_t ma
   if (data.error_code != 0) return Fetched{.error = api::error_from_wire(data.error_code)};
   start_ = std::max(start_, data.log_start_offset);
   high_watermark_ = data.high_watermark;
-  if (!data.records.has_value() || data.records->empty()) return Fetched{};
-  return Fetched{.records = Slice::copy_of(data.records->view())};
+  last_stable_offset_ = data.last_stable_offset;
+  if (!data.records.has_value() || data.records->empty()) {
+    // Compaction may have left nothing below the last stable offset.
+    if (!is_stable) return Fetched{};
+    last_stable_offset_ = 0;
+    return fetch(from, max_bytes);
+  }
+  Fetched fetched{.records = Slice::copy_of(data.records->view())};
+  if (!is_stable) return fetched;
+  std::multimap<Offset, ProducerId> aborted;
+  if (data.aborted_transactions.has_value())
+    for (const auto& txn : *data.aborted_transactions) aborted.emplace(txn.first_offset, txn.producer_id);
+  fetched.filter.emplace(std::move(aborted));
+  return fetched;
 }
 
 // Only a successful fetch tells the log start offset of a follower.
@@ -74,7 +90,7 @@ Result<void> ReplicaStream::fill(Offset end) {
     const auto fetched = fetch(next_, fetch_bytes);
     if (!fetched.has_value()) return std::unexpected(fetched.error());
     const ErrorCode error = fetched->error;
-    if (error == ErrorCode::none && !fetched->records.empty()) return decode(fetched->records.view());
+    if (error == ErrorCode::none && !fetched->records.empty()) return decode(*fetched);
     if (error == ErrorCode::none && high_watermark_ >= end) {
       next_ = end;
       return {};
@@ -90,13 +106,14 @@ Result<void> ReplicaStream::fill(Offset end) {
 }
 
 // Apache brokers return damaged bytes as they are.
-Result<void> ReplicaStream::decode(ByteView records) {
+Result<void> ReplicaStream::decode(Fetched fetched) {
   const Offset from = next_;
-  records::BatchScanner scanner(records);
+  records::BatchScanner scanner(fetched.records.view());
+  AbortFilter* filter = fetched.filter.has_value() ? &*fetched.filter : nullptr;
   while (const auto batch = scanner.next()) {
     const Offset last = batch->has_header() ? batch->view().last_offset() : batch->first_field();
     const std::size_t entries_before = entries_.size();
-    if (last < next_ || last == INT64_MAX || !add_entries(*batch, compaction_, entries_)) {
+    if (last < next_ || last == INT64_MAX || !add_entries(*batch, compaction_, filter, entries_)) {
       entries_.resize(entries_before);
       break;
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "foundation/base/result.h"
@@ -30,11 +31,12 @@ class ReplicaStream {
   struct Fetched {
     api::ErrorCode error = api::ErrorCode::none;
     Slice records = {};
+    std::optional<AbortFilter> filter = {};  // of a read_committed fetch
   };
   Result<Fetched> fetch(Offset from, std::int32_t max_bytes);
   // Reads on, unless the rest below `end` was compacted away.
   Result<void> fill(Offset end);
-  Result<void> decode(ByteView records);
+  Result<void> decode(Fetched fetched);
 
   Session* session_;
   TopicPartition partition_;
@@ -42,6 +44,7 @@ class ReplicaStream {
   Compaction compaction_;
   Offset start_ = 0;
   Offset high_watermark_ = 0;
+  Offset last_stable_offset_ = 0;
   Offset next_ = 0;
   std::deque<LogEntry> entries_;
 };

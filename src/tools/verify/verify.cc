@@ -1,10 +1,13 @@
 #include "tools/verify/verify.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/cli/target.h"
@@ -32,44 +35,65 @@ constexpr ProgramRule program{"highwater verify",
                               rules,
                               {}};
 
-Result<void> compare_up_to(Offset end, std::vector<ReplicaStream>& streams, ReplicaComparison& comparison) {
-  std::vector<const LogEntry*> heads(streams.size());
-  std::vector<ReplicaComparison::Held> held;
-  for (;;) {
-    Offset offset = end;
-    for (std::size_t i = 0; i < streams.size(); ++i) {
-      const auto head = streams[i].peek(end);
-      if (!head.has_value()) return std::unexpected(head.error());
-      heads[i] = *head;
-      if (*head != nullptr) offset = std::min(offset, (*head)->offset);
-    }
-    if (offset == end) return {};
-    held.clear();
-    for (std::size_t i = 0; i < streams.size(); ++i) {
-      if (heads[i] != nullptr && heads[i]->offset == offset) {
-        held.push_back({streams[i].broker(), *heads[i]});
-        streams[i].pop();
-      } else if (streams[i].start() <= offset) {
-        held.push_back({streams[i].broker(), std::nullopt});
+// Compares the replicas of one partition. One that fails is left out from there on, and after the first difference the
+// others are only read, so that every damaged replica is named.
+class Verification {
+ public:
+  Verification(std::vector<ReplicaStream> streams, Compaction compaction)
+      : streams_(std::move(streams)), comparison_(compaction) {}
+
+  std::vector<std::string> find_problems(Offset end) {
+    std::erase_if(streams_, [&](ReplicaStream& stream) { return has_failed(stream.open(end)); });
+    compare_up_to(end);
+    // A record that arrived during the comparison may have overwritten a missing one.
+    if (problems_.empty() && comparison_.unexplained().has_value())
+      compare_up_to(std::ranges::max(streams_, {}, &ReplicaStream::high_watermark).high_watermark());
+    if (auto missing = comparison_.unexplained(); missing.has_value() && !has_difference_ && !streams_.empty())
+      problems_.push_back(std::move(*missing));
+    return problems_;
+  }
+
+ private:
+  template <class Value>
+  bool has_failed(const Result<Value>& result) {
+    if (!result.has_value()) problems_.push_back(result.error().text);
+    return !result.has_value();
+  }
+
+  void compare_up_to(Offset end) {
+    std::vector<const LogEntry*> heads;
+    std::vector<ReplicaComparison::Held> held;
+    for (;;) {
+      std::erase_if(streams_, [&](ReplicaStream& stream) { return has_failed(stream.peek(end)); });
+      Offset offset = end;
+      heads.clear();
+      for (ReplicaStream& stream : streams_) {
+        heads.push_back(stream.peek(end).value_or(nullptr));
+        if (heads.back() != nullptr) offset = std::min(offset, heads.back()->offset);
+      }
+      if (offset == end) return;
+      held.clear();
+      for (std::size_t i = 0; i < streams_.size(); ++i) {
+        if (heads[i] != nullptr && heads[i]->offset == offset) {
+          held.push_back({streams_[i].broker(), *heads[i]});
+          streams_[i].pop();
+        } else if (streams_[i].start() <= offset) {
+          held.push_back({streams_[i].broker(), std::nullopt});
+        }
+      }
+      if (has_difference_) continue;
+      if (auto difference = comparison_.compare(held)) {
+        has_difference_ = true;
+        problems_.push_back(std::move(*difference));
       }
     }
-    if (auto difference = comparison.compare(held)) return failure(std::move(*difference));
   }
-}
 
-Result<void> verify_partition(std::vector<ReplicaStream> streams, Offset end, Compaction compaction) {
-  for (ReplicaStream& stream : streams)
-    if (auto opened = stream.open(end); !opened.has_value()) return opened;
-  ReplicaComparison comparison(compaction);
-  auto compared = compare_up_to(end, streams, comparison);
-  // A record that arrived during the comparison may have overwritten a missing one.
-  if (compared.has_value() && comparison.unexplained().has_value())
-    compared = compare_up_to(std::ranges::max(streams, {}, &ReplicaStream::high_watermark).high_watermark(), streams,
-                             comparison);
-  if (auto missing = comparison.unexplained(); compared.has_value() && missing.has_value())
-    return failure(std::move(*missing));
-  return compared;
-}
+  std::vector<ReplicaStream> streams_;
+  ReplicaComparison comparison_;
+  std::vector<std::string> problems_;
+  bool has_difference_ = false;
+};
 
 Outcome<TopicDescription> find_partitions(Session& session, const std::string& name, std::optional<std::int32_t> only) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -114,13 +138,13 @@ Outcome<bool> verify_topic(const Arguments& arguments) {
     for (const NodeId broker : partition.replicas)
       streams.emplace_back(session, TopicPartition{topic->id, partition.index}, broker, *compaction);
     const auto end = ends->find({topic->name, partition.index});
-    Result<void> verdict = failure("its leader is not available");
-    if (end != ends->end()) verdict = verify_partition(std::move(streams), end->second, *compaction);
-    all_equal = all_equal && verdict.has_value();
+    std::vector<std::string> problems{"its leader is not available"};
+    if (end != ends->end()) problems = Verification(std::move(streams), *compaction).find_problems(end->second);
+    all_equal = all_equal && problems.empty();
     rows.push_back(Json{{"partition", partition.index},
                         {"replicas", partition.replicas},
                         {"next_offset", end != ends->end() ? Json(end->second) : Json()},
-                        {"result", verdict.has_value() ? "equal" : verdict.error().text}});
+                        {"result", problems.empty() ? "equal" : fmt::format("{}", fmt::join(problems, "; "))}});
   }
   write_out(rows_text(rows, target->output));
   return all_equal;

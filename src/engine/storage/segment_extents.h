@@ -1,0 +1,61 @@
+// Gaps are normal in a compacted log, so its batches cannot show that a closed segment was cut, lost or replaced by an
+// older copy. Such a log keeps the size and the successor of each closed segment in a file (docs/formats/log.md).
+//
+// The file's name ends in `.deleted`. Apache Kafka and older versions therefore remove it before they change the log.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "foundation/base/ids.h"
+#include "foundation/base/slice.h"
+#include "io/errors.h"
+#include "io/task.h"
+
+namespace highwater::engine {
+
+class LogStore;
+struct OpenPlan;
+
+inline constexpr std::string_view extents_name = "segment-extents.deleted";
+
+class SegmentExtents {
+ public:
+  explicit SegmentExtents(LogStore& store) : store_(store) {}
+
+  // Sets Segment::extent of the closed segments. Until this is called, no file is written.
+  io::Task<void> load(const OpenPlan& plan);
+  // The base offsets of the segments that load() found to differ from the file.
+  std::vector<Offset> contradicted() const;
+  // The log has gaps, whatever its cleanup.policy says.
+  void note_gap() { is_kept_ = true; }
+  // Call after a segment was sealed, before the file of the next one is created.
+  io::Task<io::IoStatus> save();
+  // Around the replacement of the segments with base offsets from `first` to `last`.
+  io::Task<io::IoStatus> begin_change(Offset first, Offset last);
+  io::Task<void> end_change();
+
+ private:
+  struct Entry {
+    std::uint64_t size = 0;
+    Offset next = no_offset;
+  };
+  using Entries = std::map<Offset, Entry>;
+
+  static Entries decode(ByteView file);
+  Slice encode() const;
+
+  LogStore& store_;
+  bool is_loaded_ = false;
+  bool is_kept_ = false;
+  std::uint64_t saves_ = 0;
+  std::optional<std::uint32_t> saved_checksum_;  // of the file, unless a write is under way
+  Entries contradicted_;                         // they stay in the file until their segments are repaired
+  std::optional<std::pair<Offset, Offset>> changing_;
+};
+
+}  // namespace highwater::engine
