@@ -140,7 +140,7 @@ highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli too
 highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads TEST_DEPS io/linux)
 highwater_room(node/launcher DEPS foundation/base io/linux)
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
-  node/config)
+  engine/integrity engine/log_dirs node node/config)
 highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/metadata_log node/config)
 highwater_room(node/process DEPS node/daemon node/launcher foundation/base io/linux engine/metadata_log node/config node/format node node/monitoring LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)

@@ -12,6 +12,7 @@ using messages::AssignReplicasToDirsRequest;
 using messages::AssignReplicasToDirsResponse;
 
 constexpr Duration look_interval = Duration::from_seconds(1);
+constexpr Duration request_timeout = Duration::from_seconds(5);
 // Of one request (AssignmentsManager.MAX_ASSIGNMENTS_PER_REQUEST).
 constexpr std::size_t told_at_once_max = 2250;
 
@@ -21,11 +22,30 @@ io::Task<void> DirectoryWatch::run() {
   io::Reactor& reactor = deps_.cores.reactor(0);
   while (any_online()) {
     co_await reactor.sleep_until(reactor.now() + look_interval);
-    News found = co_await news();
-    for (const auto& one : found.offline) take_away(one.directory, one.reason);
-    for (const auto& one : found.misplaced) untold_[one.partition] = one.directory;
-    if (!untold_.empty()) co_await tell_misplaced();
+    co_await take_news();
+    for (bool is_heard = true; is_heard && !untold_.empty();)
+      is_heard = co_await tell_misplaced(reactor.now() + request_timeout);
   }
+}
+
+io::Task<Result<void>> DirectoryWatch::report_start(Instant deadline, const bool& is_given_up) {
+  io::Reactor& reactor = deps_.cores.reactor(0);
+  co_await take_news();
+  while (!untold_.empty()) {
+    if (is_given_up) co_return failure("the node was stopped before a controller let it serve");
+    if (reactor.now() >= deadline)
+      co_return failure("no controller took the directories of the logs within initial.broker.registration.timeout.ms");
+    const bool is_heard = co_await tell_misplaced(reactor.now() + request_timeout);
+    if (!is_heard) co_await reactor.sleep_until(reactor.now() + look_interval);
+  }
+  co_return Result<void>{};
+}
+
+io::Task<void> DirectoryWatch::take_news() {
+  const News found = co_await news();
+  for (const auto& one : found.offline) take_away(one.directory, one.reason);
+  for (const auto& one : found.misplaced)
+    untold_[one.partition] = one.is_lost ? metadata::lost_directory : deps_.directories.all()[one.directory].id;
 }
 
 io::Task<DirectoryWatch::News> DirectoryWatch::news() {
@@ -61,20 +81,20 @@ void DirectoryWatch::tell_offline() {
 }
 
 // What is not accepted is told again with the next look, but for what nobody wants to know.
-io::Task<void> DirectoryWatch::tell_misplaced() {
+io::Task<bool> DirectoryWatch::tell_misplaced(Instant deadline) {
   AssignReplicasToDirsRequest request;
   request.broker_id = deps_.self;
   request.broker_epoch = deps_.lifecycle.epoch();
-  std::map<std::size_t, std::map<Uuid, std::vector<std::int32_t>>> by_directory;
-  std::map<TopicPartition, std::size_t> told;
+  std::map<Uuid, std::map<Uuid, std::vector<std::int32_t>>> by_directory;
+  std::map<TopicPartition, Uuid> told;
   for (const auto& [partition, directory] : untold_) {
     if (told.size() == told_at_once_max) break;
     told.emplace(partition, directory);
     by_directory[directory][partition.topic_id].push_back(partition.index);
   }
-  for (const auto& [number, topics] : by_directory) {
+  for (const auto& [directory_id, topics] : by_directory) {
     auto& directory = request.directories.emplace_back();
-    directory.id = deps_.directories.all()[number].id;
+    directory.id = directory_id;
     for (const auto& [id, indexes] : topics) {
       auto& topic = directory.topics.emplace_back();
       topic.topic_id = id;
@@ -82,15 +102,17 @@ io::Task<void> DirectoryWatch::tell_misplaced() {
     }
   }
   engine::ControllerCaller caller;
+  caller.deadline = deadline;
   caller.request_bytes = told.size() * sizeof(TopicPartition);
   const auto answer = co_await deps_.controller.ask<AssignReplicasToDirsResponse>(request, std::move(caller));
   const ErrorCode error = api::error_from_wire(answer.error_code);
   const bool heard = error == ErrorCode::none || error == ErrorCode::unsupported_version;
   if (!heard) {
     deps_.log.warn("The controller did not take the directories of {} logs: {}", told.size(), api::error_name(error));
-    co_return;
+    co_return false;
   }
   for (const auto& [partition, directory] : told) untold_.erase(partition);
+  co_return true;
 }
 
 bool DirectoryWatch::any_online() const {

@@ -31,6 +31,9 @@ class DirectoryWatch {
   };
   explicit DirectoryWatch(Deps deps) : deps_(std::move(deps)) {}
 
+  // Call before the broker asks to be unfenced, so that no suspect replica is elected. Fails if no controller has
+  // answered by the deadline, or once `is_given_up` is set.
+  io::Task<Result<void>> report_start(Instant deadline, const bool& is_given_up);
   // Returns when no log directory is left: the node has to go. Destroy its frame to end it before.
   io::Task<void> run();
 
@@ -42,11 +45,12 @@ class DirectoryWatch {
   io::Task<News> news();
   void take_away(std::size_t directory, const std::string& reason);
   void tell_offline();
-  io::Task<void> tell_misplaced();
+  io::Task<void> take_news();
+  io::Task<bool> tell_misplaced(Instant deadline);
   bool any_online() const;
 
   Deps deps_;
-  std::map<TopicPartition, std::size_t> untold_;  // where logs lie
+  std::map<TopicPartition, Uuid> untold_;  // the directories of logs
 };
 
 }  // namespace highwater::node

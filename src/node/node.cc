@@ -433,7 +433,7 @@ io::Task<void> Node::Body::load_partitions(std::vector<engine::FoundLog> found) 
     loading.push_back(task_on_core(
         core, [own = std::move(by_core[core])](CoreRooms& here) mutable { return here.load(std::move(own)); }));
   for (io::Future<io::Done>& one : loading) co_await std::move(one);
-  directories->end_start();
+  co_await directories->end_start(lifecycle->epoch());
 }
 
 io::Task<Result<void>> Node::Body::start_broker() {
@@ -447,7 +447,10 @@ io::Task<Result<void>> Node::Body::start_broker() {
   for (std::size_t i = 0; i < first_away(); ++i) broker.directories.push_back(log_directories[i].id);
   auto untiered = check_no_tiered_replicas(*publisher().image(), settings.node_id);
   if (!untiered) co_return untiered;
-  auto found = co_await directories->open();
+  std::optional<engine::PreviousRegistration> previous;
+  if (const metadata::BrokerImage* own = publisher().image()->find_broker(settings.node_id))
+    previous = {own->epoch, own->directories};
+  auto found = co_await directories->open(std::move(previous));
   if (!found) co_return std::unexpected(found.error());
   broker.previous_epoch = directories->previous_broker_epoch().value_or(-1);
 
@@ -468,18 +471,19 @@ io::Task<Result<void>> Node::Body::start_broker() {
 
   loaded = true;
   co_await load_partitions(std::move(*found));
-  auto unfenced = co_await lifecycle->unfence();
-  if (!unfenced) co_return unfenced;
   std::vector<engine::ReplicaManager*> hosts;
   for (const auto& core_rooms : rooms) hosts.push_back(&core_rooms->host());
+  directory_watch.emplace(DirectoryWatch::Deps{cores, hosts, *directories, *lifecycle, rooms[0]->controller(),
+                                               settings.node_id, log.named("kafka.log.LogManager")});
+  const Instant deadline = reactor().now() + settings.lifecycle.initial_registration_timeout;
+  auto unfenced = co_await directory_watch->report_start(deadline, given_up);
+  if (unfenced) unfenced = co_await lifecycle->unfence();
+  if (!unfenced) co_return unfenced;
   checkpoints.emplace(Checkpoints::Deps{cores, std::move(hosts), *directories, settings.log,
                                         static_cast<std::uint64_t>(settings.own.recovery_bytes),
                                         log.named("kafka.log.LogManager")});
   tasks->spawn(checkpoints->run());
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) tasks->spawn(checkpoints->follow_writes(core));
-  directory_watch.emplace(DirectoryWatch::Deps{cores, checkpoints->hosts(), *directories, *lifecycle,
-                                               rooms[0]->controller(), settings.node_id,
-                                               log.named("kafka.log.LogManager")});
   tasks->spawn(watch_directories());
   const engine::ProducerIdOwner owner{settings.node_id, *epoch};
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {

@@ -6,7 +6,7 @@ import shutil
 import signal
 import unittest
 
-from harness import Node, NodeTest
+from harness import Node, NodeTest, run
 
 from config_requests import SET, TOPIC, incremental_alter
 from kafka_wire import fetch_when_led, produce_when_led
@@ -26,6 +26,7 @@ CASES = [
     (LOG, "{last}.log", BEHIND),
     (METADATA, "00000000000000000000.log", BEHIND),
     (LOG, "leader-epoch-checkpoint", ALL),
+    (LOG, "partition.metadata", ALL),
     (LOG, "{second}.index", ALL),
     (LOG, "{second}.timeindex", ALL),
     (LOG, "{second}.snapshot", ALL),
@@ -33,6 +34,8 @@ CASES = [
     (".", "recovery-point-offset-checkpoint", ALL),
     (".", "replication-offset-checkpoint", ALL),
     (".", "log-start-offset-checkpoint", (EMPTY, JUNK)),
+    (".", "highwater-replicas", (GONE, JUNK)),
+    (".", "highwater-log-starts", (JUNK,)),
     (".", "bootstrap.checkpoint", ALL),
     (METADATA, "leader-epoch-checkpoint", ALL),
     (METADATA, "quorum-state", ALL),
@@ -119,8 +122,9 @@ class DamagedFiles(NodeTest):
                 node.stop(signal.SIGTERM)
 
     def test_a_log_that_does_not_say_whose_it_is_stays_closed_and_tells_the_way_out(self) -> None:
-        for how in (EMPTY, BLANK, ZEROS, JUNK):
+        for how in (EMPTY, JUNK):
             self.restore()
+            os.remove(os.path.join(self.data, "highwater-replicas"))  # as in a directory of Apache Kafka
             path = os.path.join(self.data, LOG, "partition.metadata")
             with open(path, encoding="utf-8") as file:
                 good = file.read()
@@ -145,9 +149,9 @@ class DamagedFiles(NodeTest):
         with node.connect() as client:
             until(PATIENCE, "the log being closed", lambda: client.produce("kept", 0, [b"y"])[0] == STORAGE_ERROR)
         node.wait_for(f"although everything below {RECORDS + 1} was flushed")
-        self.assertIn("remove recovery-point-offset-checkpoint", node.output)
+        node.wait_for(f"highwater accept-loss -c CONFIG {LOG}")
         node.stop(signal.SIGTERM)
-        os.remove(checkpoint)
+        self.assertEqual(run("accept-loss", "-c", self.properties, LOG).returncode, 0)
         node = self.server(self.properties)
         self.assertEqual(self.read_all(node), list(range(RECORDS)))
         node.stop(signal.SIGKILL)

@@ -1,74 +1,233 @@
-"""Partition directories of a real node that somebody damaged or removed while it was stopped."""
+"""Files and folders that a stopped broker has lost: other replicas keep the records, and only the operator accepts a loss."""
 
 import os
 import shutil
 import signal
+import struct
+import tempfile
 import unittest
 
-from harness import NodeTest
-from kafka_wire import produce_when_led
+from harness import BINARY, NodeTest, run
+
+import damage
+from clusters import Cluster, placement_of
+from config_requests import SET, TOPIC, incremental_alter
+from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
 from waiting import PATIENCE, until
 
-NONE, STORAGE_ERROR = 0, 56
+NONE, OFFSET_OUT_OF_RANGE, STORAGE_ERROR = 0, 1, 56
+RECORDS = 12
+# Four batches fill a segment.
+BATCHES = [record_batch([b"#%02d" % number + b"x" * 600]) for number in range(RECORDS)]
+NO_CHECKPOINTS = {"replica.high.watermark.checkpoint.interval.ms": "86400000"}
 
 
-class LostLogs(NodeTest):
+def segments(folder):
+    return sorted(os.path.join(folder, name) for name in os.listdir(folder) if name.endswith(".log"))
+
+
+def empty(folder, but=()):
+    for name in set(os.listdir(folder)) - set(but):
+        path = os.path.join(folder, name)
+        (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+
+
+def change_topic_id(folder):
+    path = os.path.join(folder, "partition.metadata")
+    text = damage.content(path)
+    with open(path, "wb") as file:
+        file.write(text[:-10] + (b"B" if text[-10:-9] == b"A" else b"A") + text[-9:])
+
+
+def delete_records(port, topic, before):
+    with Connection(port) as connection:
+        answer = connection.call(21, 1, struct.pack(">i", 1) + string(topic) + struct.pack(">iiqi", 1, 0, before, 60_000))
+    answer.take("ii"), answer.string(), answer.take("i")
+    return answer.take("iqh")[2]
+
+
+# What happens to a partition folder, by the name of the topic.
+HARMS = {
+    "removed": shutil.rmtree,
+    "emptied": empty,
+    "first-segment-removed": lambda folder: os.remove(segments(folder)[0]),
+    "bit-in-last-segment": lambda folder: damage.flip([(segments(folder)[-1], 1000, 0)]),
+    "topic-id-removed": lambda folder: os.remove(os.path.join(folder, "partition.metadata")),
+    "topic-id-changed": change_topic_id,
+}
+# After a crash only a comparison with the other replicas shows these.
+HARMS_AT_THE_END = {
+    "segments-removed": lambda folder: [os.remove(path) for path in segments(folder)],
+    "last-segment-removed": lambda folder: os.remove(segments(folder)[-1]),
+    "last-segment-cut": lambda folder: os.truncate(segments(folder)[-1], 1000),
+}
+
+
+class ThreeReplicas(unittest.TestCase):
+    def start(self, topics, settings=None):
+        self.folder = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, self.folder)
+        settings = {"highwater.cores": "1", "highwater.scrub.bytes.per.second": "0", **(settings or {})}
+        self.cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings))
+        self.nodes, self.first = self.cluster.nodes, self.cluster.nodes[1]
+        self.written = {}
+        for topic in topics:
+            damage.create(self.cluster, topic, [[1, 2, 3]], {"min.insync.replicas": "2"})
+            self.write(topic)
+
+    def write(self, topic):
+        damage.write(self.cluster, topic, 0, BATCHES)
+        until(PATIENCE, f"equal replicas of {topic}", lambda: len(self.logs(topic)) == 1)
+        (self.written[topic],) = self.logs(topic)
+
+    def logs(self, topic):
+        return {damage.log_bytes(node, f"{topic}-0") for node in self.cluster.brokers()}
+
+    def stop_all(self):
+        """Broker 1 is the last leader."""
+        for number in (3, 2, 1):
+            self.nodes[number].stop()
+
+    def start_all(self):
+        for number in (1, 2, 3):
+            self.nodes[number].start()
+
+    def assert_nothing_is_lost(self):
+        for topic, written in self.written.items():
+            with self.subTest(topic):
+                damage.wait_in_sync(self.cluster, topic)
+                for offset in range(1, RECORDS):
+                    until(PATIENCE, f"offset {offset}", lambda offset=offset, topic=topic: self.serves(topic, offset))
+                self.assertIn(written, self.logs(topic))
+                until(PATIENCE, "the end of the suspicion",
+                      lambda topic=topic: not os.path.exists(os.path.join(self.first.data, f"{topic}-0", "highwater-suspect")))
+
+    def serves(self, topic, offset):
+        leader = placement_of(self.cluster, topic).leader
+        if leader < 0:
+            return False
+        with Connection(self.nodes[leader].port) as connection:
+            error, _, batches = connection.fetch(topic, 0, offset)
+        self.assertNotEqual(error, OFFSET_OUT_OF_RANGE)
+        return b"#%02d" % offset in batches
+
+    def test_the_last_leader_does_not_make_the_others_lose_what_it_lost(self):
+        harms = {**HARMS, **HARMS_AT_THE_END}
+        self.start([*harms, "start-changed"])
+        self.assertEqual(delete_records(self.first.port, "start-changed", 1), NONE)
+        self.stop_all()
+        for topic, harm in harms.items():
+            harm(os.path.join(self.first.data, f"{topic}-0"))
+        checkpoint = os.path.join(self.first.data, "log-start-offset-checkpoint")
+        damage.flip([(checkpoint, damage.content(checkpoint).index(b" 0 1\n") + 3, 3)])  # to 9
+
+        for _ in range(2):
+            self.first.stop()
+            self.first.start()
+            self.assertEqual([placement_of(self.cluster, topic).leader for topic in ("removed", "last-segment-cut")], [-1, -1])
+        self.nodes[2].start()
+        self.nodes[3].start()
+        self.assert_nothing_is_lost()
+
+    def test_the_same_after_a_crash_before_any_checkpoint(self):
+        self.start(HARMS, NO_CHECKPOINTS)
+        for node in self.cluster.brokers():
+            node.process.process.send_signal(signal.SIGSTOP)  # so that none sees another one end
+        for node in self.cluster.brokers():
+            node.kill()
+        for topic, harm in HARMS.items():
+            harm(os.path.join(self.first.data, f"{topic}-0"))
+        for number in (3, 2, 1):
+            self.nodes[number].start()
+        self.assert_nothing_is_lost()
+
+    def test_an_older_or_emptied_directory_and_a_loss_on_all_replicas(self):
+        self.start(["t"])
+        self.first.stop()
+        older = shutil.copytree(self.first.data, os.path.join(self.folder, "older"))
+        self.first.start()
+        self.write("t")
+        for words, harm in (("is a copy from before", lambda: (shutil.rmtree(self.first.data), shutil.copytree(older, self.first.data))),
+                            ("was emptied", lambda: empty(self.first.data, but=["meta.properties"]))):
+            self.stop_all()
+            harm()
+            self.start_all()
+            until(PATIENCE, "the reason", lambda words=words: words in self.first.process.output)
+            self.assert_nothing_is_lost()
+            self.assertEqual(self.logs("t"), {self.written["t"]})
+
+        self.stop_all()
+        for number in (1, 2):
+            shutil.rmtree(os.path.join(self.nodes[number].data, "t-0"))
+        last = damage.batches(self.nodes[3], "t-0")[-1]
+        os.truncate(last.path, last.position)
+        self.start_all()
+        self.assertEqual(placement_of(self.cluster, "t").leader, -1)
+        self.nodes[3].stop()
+        self.assertIn("offsets 23 to 23 are lost", run("accept-loss", "-c", self.nodes[3].config, "t-0").stdout)
+        self.nodes[3].start()
+        self.written["t"] = self.written["t"][: -last.size]
+        self.assert_nothing_is_lost()
+
+
+class OneReplica(NodeTest):
     def setUp(self):
         super().setUp()
-        self.properties = self.config()
+        self.properties = self.config(**NO_CHECKPOINTS)
         self.format(self.properties)
         self.node = self.server(self.properties)
         with self.node.connect() as client:
-            client.create_topic("spread", 3)
-            for partition in range(2):
-                produce_when_led(client, "spread", partition, [b"x"])
-
-    def place(self, partition):
-        (found,) = [root for root, _, _ in os.walk(self.data) if root.endswith(f"spread-{partition}")]
-        return found
-
-    def told(self, level):
-        return [line for line in self.node.output.splitlines() if f" {level} " in line and "spread-" in line]
-
-    def test_a_malformed_partition_metadata_closes_its_log_alone(self):
-        self.node.stop(signal.SIGTERM)
-        path = os.path.join(self.place(0), "partition.metadata")
-        with open(path, encoding="utf-8") as file:
-            good = file.read()
-        for text in ("version: 0\ngarbage", ""):
-            with open(path, "w", encoding="utf-8") as file:
-                file.write(text)
-            self.node = self.server(self.properties)
-            with self.node.connect() as client:
-                self.assertEqual(produce_when_led(client, "spread", 1, [b"next"])[0], NONE)
-                until(PATIENCE, "the log being closed", lambda: client.produce("spread", 0, [b"y"])[0] == STORAGE_ERROR)
-            self.node.wait_for(f"spread-0 is offline: {path}")
-            self.assertEqual(len(self.told("ERROR")), 1, self.told("ERROR"))
-            self.assertIn(path, self.told("ERROR")[0])
-            self.node.stop(signal.SIGTERM)
-            with open(path, encoding="utf-8") as file:
-                self.assertEqual(file.read(), text)
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(good)
-        self.node = self.server(self.properties)
-        with self.node.connect() as client:
-            self.assertEqual(produce_when_led(client, "spread", 0, [b"y"]), (NONE, 1))
-
-    def test_a_directory_that_is_gone_is_told_of_when_it_is_made_anew(self):
-        self.node.stop(signal.SIGTERM)
-        for partition in (0, 2):
-            shutil.rmtree(self.place(partition))
-        self.node = self.server(self.properties)
-        with self.node.connect() as client:
-            self.assertEqual(produce_when_led(client, "spread", 0, [b"y"]), (NONE, 0))
-            self.assertEqual(produce_when_led(client, "spread", 2, [b"y"]), (NONE, 0))
-        self.node.wait_for("spread-0 is gone")
-        self.assertEqual(len(self.told("WARN")), 1, self.told("WARN"))
-        for words in ("spread-0 is gone", "offset 1"):
-            self.assertIn(words, self.told("WARN")[0])
+            client.create_topic("t", 3)
+            self.assertEqual(incremental_alter(client, [(TOPIC, "t", [("internal.segment.bytes", SET, "3000")])])[0][2], NONE)
+            for partition in range(3):
+                for number in range(RECORDS):
+                    produce_when_led(client, "t", partition, [b"#%02d" % number + b"x" * 600])
         self.node.stop(signal.SIGKILL)
+
+    def accept(self, *arguments):
+        return run("accept-loss", "-c", self.properties, *arguments)
+
+    def assert_refuses(self, partition, *words):
         self.node = self.server(self.properties)
-        self.assertEqual(self.told("WARN"), [])
+        with self.node.connect() as client:
+            self.assertEqual(client.fetch("t", partition, 0)[0], STORAGE_ERROR)
+            self.assertEqual(client.produce("t", partition, [b"y"])[0], STORAGE_ERROR)
+            self.assertEqual(fetch_when_led(client, "t", 2, 0)[1], RECORDS)
+        for word in (*words, f"highwater accept-loss -c CONFIG t-{partition}"):
+            self.node.wait_for(word)
+
+    def test_a_missing_folder_is_an_error_until_the_loss_is_accepted(self):
+        shutil.rmtree(os.path.join(self.data, "t-0"))
+        self.assert_refuses(0, f"{self.data}/t-0 is missing")
+        self.refused(self.accept("t-0"), 1, "stop the broker")
+        self.node.stop(signal.SIGTERM)
+        self.assert_refuses(0)
+        self.node.stop(signal.SIGTERM)
+        before = self.tree()
+        self.refused(self.accept(), 1, "--all")
+        self.refused(self.accept("t-0", "t-9"), 1, "no partition folder t-9")
+        self.assertIn("nothing was changed", self.accept("t-1").stdout)
+        self.assertEqual(self.tree(), before)
+        self.assertEqual(self.accept("--all").stdout, "t-0: the loss is accepted; the log ends at offset 0\n")
+        with self.server(self.properties).connect() as client:
+            self.assertEqual(produce_when_led(client, "t", 0, [b"y"]), (NONE, 0))
+
+    def test_accepting_a_loss_keeps_the_records_behind_the_damage(self):
+        first, second, last = segments(os.path.join(self.data, "t-1"))
+        os.remove(second)
+        damage.flip([(first, 1000, 0), (last, os.path.getsize(last) - 5, 0)])
+        damaged = damage.content(first)
+        self.assert_refuses(1, f"{first} is damaged at byte 673 (wrong checksum), where offset 1 should be")
+        self.node.stop(signal.SIGTERM)
+        self.assertEqual(damage.content(first), damaged)
+        report = self.accept("t-1").stdout
+        for words in ("offsets 1 to 1 are lost", "offsets 4 to 7 are lost", "offsets from 11 on are lost"):
+            self.assertIn(words, report)
+        self.assertIn(damaged, self.tree().values())
+        with self.server(self.properties).connect() as client:
+            self.assertEqual(produce_when_led(client, "t", 1, [b"y"]), (NONE, 11))
+            served = b"".join(fetch_when_led(client, "t", 1, offset)[2] for offset in range(11))
+        self.assertEqual([number for number in range(RECORDS) if b"#%02d" % number in served], [0, 2, 3, 8, 9, 10])
 
 
 if __name__ == "__main__":

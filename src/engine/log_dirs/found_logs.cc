@@ -68,8 +68,9 @@ LogPosition position_of(const FoundLog& log) {
   position.topic = log.topic;
   position.index = log.index;
   position.recovery_point = log.recovery_point;
-  position.high_watermark = log.high_watermark.value_or(log.log_start);
-  position.log_start = log.log_start;
+  // Checkpointed starts are never lowered this way, so two that disagree stay as they are until the log is opened.
+  position.log_start = std::min(log.log_start, log.protected_start.value_or(log.log_start));
+  position.high_watermark = log.high_watermark.value_or(position.log_start);
   position.compacted_to = log.compacted_to;
   return position;
 }

@@ -8,11 +8,13 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "engine/log_dirs/lost_logs.h"
 #include "engine/routing/cores.h"
 #include "engine/storage/checkpoint_text.h"
 #include "foundation/base/ids.h"
@@ -41,7 +43,13 @@ struct FoundLog {
   Offset recovery_point = 0;
   std::optional<Offset> high_watermark;
   Offset log_start = 0;
+  std::optional<Offset> protected_start;  // the same from the file with a checksum, if that could be read
   std::optional<Offset> compacted_to;
+  std::optional<Uuid> listed_id;    // the topic id in the directory's list of replicas
+  std::optional<std::string> loss;  // why it may lack records, whatever its files say
+  // Set when the log is refused as damaged; see OpenFailure.
+  std::optional<Offset> damaged_segment;
+  Offset known_end = 0;
 };
 
 // The offsets of a log that go into the checkpoints.
@@ -68,7 +76,7 @@ class LogDirs {
   // Reads the checkpoints, lists the logs and removes the clean-shutdown marker of each online directory. An error
   // names the file. A corrupt partition.metadata affects only its own log; Apache Kafka fails the whole directory or
   // exits.
-  io::Task<Result<std::vector<FoundLog>>> open();
+  io::Task<Result<std::vector<FoundLog>>> open(std::optional<PreviousRegistration> previous = std::nullopt);
 
   // The broker epoch that every marker agrees on, else nothing (KIP-966's previous broker epoch).
   std::optional<BrokerEpoch> previous_broker_epoch() const { return previous_epoch_; }
@@ -100,9 +108,12 @@ class LogDirs {
   // Durably removes the checkpoint entries of a name; call before creating a log. Checkpoints have no topic ids, so
   // after a crash the new log would otherwise be recovered with the offsets of an older one.
   void forget(LogName name, Reply<Result<void>> reply);
-  // Ends startup. Until then, creating a log that has checkpointed records but no folder logs a data-loss warning;
-  // Apache Kafka recreates such a log silently.
-  void end_start() { missing_.clear(); }
+  // Why a replica without a log counts as lost; nothing if it is new, as all are after end_start().
+  std::optional<std::string> why_lost(const AbsentReplica& replica) const { return lost_logs_.why_lost(replica); }
+  // Call when the folder of a new log is durable. Adds it to the directory's list of replicas, in the background.
+  void note_created(const LogName& name, const Uuid& topic_id);
+  // Call when every assigned replica is opened, and marked if it is suspect. Rewrites the lists of replicas.
+  io::Task<void> end_start(BrokerEpoch epoch);
 
   // Serializes the use of a folder name, because topics with the same name and different ids may be created on
   // different cores. Hold the lock from checking the path until partition.metadata is written. Replies once locked.
@@ -115,6 +126,9 @@ class LogDirs {
   struct LogEnd {
     LogName name;
     Offset end = 0;
+    // The checkpoints that lower_ends() lowers.
+    enum class Of : std::uint8_t { all, all_but_start, start };
+    Of of = Of::all;
   };
   // Replies when no durable checkpoint of the log exceeds `end`. Concurrent calls share a write.
   void lower_ends(LogEnd log, Reply<Result<void>> reply);
@@ -139,12 +153,16 @@ class LogDirs {
   struct Checkpoint {
     OffsetsByName offsets;
     OnDisk on_disk = OnDisk::unknown;
+    bool is_protected = false;  // by a checksum
   };
   struct Checkpoints {
     Checkpoint recovery_points;
     Checkpoint high_watermarks;
     Checkpoint log_starts;
+    // Also has the starts that the first segment shows. Written before log_starts.
+    Checkpoint protected_starts{.offsets = {}, .is_protected = true};
     Checkpoint compacted;
+    Checkpoint protected_compacted{.offsets = {}, .is_protected = true};  // written with `compacted`
   };
   struct Forgotten {
     LogName name;
@@ -154,8 +172,11 @@ class LogDirs {
   io::Task<Result<void>> read_checkpoints(std::size_t number);
   io::Task<Result<void>> read_offsets(std::string path, Checkpoint& checkpoint);
   io::Task<Result<void>> read_topic_id(FoundLog& log);
-  void note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries);
-  void warn_if_missing(const LogName& name);
+  io::Task<Result<std::optional<BrokerEpoch>>> read_marker(std::size_t number, Shutdown& shutdown);
+  void add_checkpointed(FoundLog& log) const;
+  void note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries,
+                    std::span<const FoundLog> found);
+  io::Task<void> append_created();
   io::Task<Result<void>> write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets);
   io::Task<Result<void>> write_all(std::string_view name, Checkpoint Checkpoints::* which,
                                    std::vector<OffsetsByName> by_directory);
@@ -168,12 +189,15 @@ class LogDirs {
     Reply<Result<void>> reply;
   };
   io::Task<void> write_compacted(LogEnd log, Reply<Result<void>> reply);
+  io::Task<Result<void>> protect_compacted(std::size_t number);
   io::Task<void> write_lowered();
   io::Task<Result<void>> write_lower(const std::vector<Lowered>& lowered, std::string_view name,
                                      Checkpoint Checkpoints::* which);
   io::Task<void> write_forgotten();
   io::Task<void> write_raised();
-  io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised);
+  io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
+                                             Checkpoint Checkpoints::* which);
+  std::vector<OffsetsByName> starts_of(const std::vector<LogPosition>& logs, Checkpoint Checkpoints::* which) const;
   io::Task<Result<void>> write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
                                        Checkpoint Checkpoints::* which);
   void unlock_checkpoints();
@@ -186,7 +210,10 @@ class LogDirs {
   std::vector<bool> offline_;             // by directory
   bool is_locked_ = false;
   std::vector<io::Promise<io::Done>> lock_waiters_;
-  std::map<LogName, Offset> missing_;  // checkpointed end offsets of logs without a folder
+  LostLogs lost_logs_;
+  std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created
+  std::vector<std::string> created_;  // by directory, after it: the lines to append
+  bool appending_ = false;
   std::vector<Forgotten> forgotten_;
   bool forgetting_ = false;
   std::vector<Raised> raised_;

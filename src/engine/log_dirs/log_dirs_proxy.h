@@ -1,6 +1,8 @@
 // Calls the LogDirs on core 0 from any core. One per core.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,6 +31,15 @@ class LogDirsProxy {
         self_, 0, [&target = directories_, name = std::move(name)](Reply<Result<void>> reply) mutable {
           target.forget(std::move(name), std::move(reply));
         });
+  }
+  io::Future<std::optional<std::string>> why_lost(AbsentReplica replica) {
+    using Why = std::optional<std::string>;
+    return cores_.call<Why>(self_, 0, [&target = directories_, replica = std::move(replica)](Reply<Why> reply) {
+      reply.complete(target.why_lost(replica));
+    });
+  }
+  void note_created(LogDirs::LogName name, Uuid topic_id) {
+    cores_.post(0, [&target = directories_, name = std::move(name), topic_id] { target.note_created(name, topic_id); });
   }
   io::Future<Result<void>> raise_log_starts(std::vector<LogPosition> logs) {
     return cores_.call<Result<void>>(

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/log_dirs/suspect_files.h"
 #include "engine/storage/checkpoint_text.h"
 
 namespace highwater::engine {
@@ -26,16 +27,20 @@ LogFolders::LogFolders(io::Reactor& reactor, Logger logger, LogDirsProxy& log_di
       tasks_(reactor.ready()) {}
 
 // Stale checkpoint entries are removed before the topic id is written; after that they would apply to the new log.
-io::Task<LogFolders::Created> LogFolders::create(LogDirs::LogName name, Uuid topic_id, IsCancelled is_cancelled) {
+io::Task<LogFolders::Created> LogFolders::create(LogDirs::LogName name, Uuid topic_id, IsCancelled is_cancelled,
+                                                 std::optional<std::string> loss) {
   const std::string path =
       join_path(health_.directory(name.directory).path, partition_directory_name(name.topic, name.index));
   co_await log_dirs_.lock_name(name);
   bool good = co_await wait_for_path(path, topic_id, std::move(is_cancelled));
+  // The checkpoint entries may be the only evidence of the loss.
+  if (good && loss.has_value()) good = co_await mark_suspect(path, std::move(*loss));
   if (good) good = co_await forget_older(name);
   Created made = Created::none;
   if (good) {
     const bool is_whole = co_await write_folder(path, topic_id);
     made = is_whole ? Created::whole : Created::partial;
+    if (is_whole) log_dirs_.note_created(name, topic_id);
   }
   log_dirs_.unlock_name(name);
   co_return made;
@@ -105,6 +110,13 @@ io::Task<bool> LogFolders::write_folder(std::string folder, Uuid topic_id) {
   if (made.has_value()) co_return true;
   health_.note_failure("Making", folder, made.error());
   co_return false;
+}
+
+io::Task<bool> LogFolders::mark_suspect(std::string folder, std::string reason) {
+  auto marked = co_await reactor_.files().make_directories(folder);
+  if (marked.has_value()) marked = co_await write_suspect_marker(reactor_.files(), folder, std::move(reason));
+  if (!marked.has_value()) health_.note_failure("Marking", folder, marked.error());
+  co_return marked.has_value();
 }
 
 io::Task<std::optional<std::string>> LogFolders::retire(std::string path, std::string topic, std::int32_t index,

@@ -33,8 +33,15 @@ class LogFolders {
 
   // `partial`: the folder belongs to this partition but may be empty. `none`: it is absent or belongs to another topic.
   enum class Created : std::uint8_t { whole, partial, none };
-  // Creates the folder of a new log, first waiting for an older topic to vacate the path. Failures are logged.
-  io::Task<Created> create(LogDirs::LogName name, Uuid topic_id, IsCancelled is_cancelled);
+  // Creates the folder of a new log, first waiting for an older topic to vacate the path. Failures are logged. With
+  // `loss`, it replaces a log that was lost, and is marked as suspect.
+  io::Task<Created> create(LogDirs::LogName name, Uuid topic_id, IsCancelled is_cancelled,
+                           std::optional<std::string> loss);
+  // Writes a folder's partition.metadata, creating the folder if necessary. Logs the error and returns false on
+  // failure.
+  io::Task<bool> write_folder(std::string folder, Uuid topic_id);
+  // The same for its suspect marker.
+  io::Task<bool> mark_suspect(std::string folder, std::string reason);
   // Removes the checkpoint entries of an older log of this name. Logs the error and returns false on failure.
   io::Task<bool> forget_older(LogDirs::LogName name);
 
@@ -50,13 +57,13 @@ class LogFolders {
   // Runs all scheduled deletions now. These logs were never closed, so Kafka would recover them at its next start.
   io::Task<void> remove_scheduled();
 
+  LogDirsProxy& log_dirs() { return log_dirs_; }
   FoundLogs& found() { return found_; }
   const FoundLogs& found() const { return found_; }
 
  private:
   io::Task<bool> wait_for_path(std::string folder, Uuid topic_id, IsCancelled is_cancelled);
   io::Task<bool> set_stray_aside(std::string folder);
-  io::Task<bool> write_folder(std::string folder, Uuid topic_id);
   io::Task<void> retire_stray(FoundLog log, io::WaitGroup& pending);
   io::Task<void> remove_incomplete(FoundLog log, io::WaitGroup& pending);
   io::Task<void> remove_after(std::string path, Duration delay);

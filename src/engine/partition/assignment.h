@@ -35,6 +35,7 @@ struct Assignment {
 struct MisplacedLog {
   TopicPartition partition;
   std::size_t directory = 0;  // where it is
+  bool is_lost = false;       // to be reported as lying in a lost directory instead
 };
 
 }  // namespace highwater::engine

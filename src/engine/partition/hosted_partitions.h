@@ -22,6 +22,17 @@
 
 namespace highwater::engine {
 
+// The state of a replica that may lack records which it once had. See SuspectMonitor.
+struct Suspicion {
+  std::string reason;
+  bool is_refused = false;    // the log is closed; otherwise its folder has, or is about to get, the suspect marker
+  bool must_discard = false;  // the next opening gives up the damaged part
+  // What the metadata has shown since.
+  bool has_left_isr = false;
+  bool was_reported_lost = false;
+  std::optional<Instant> followed_since = {};  // since when another broker leads, while the log is refused
+};
+
 struct HostedPartition {
   //   opening ─┬─ open ── moving ── opening     closed for a move, then reopened
   //            ├─ no_space ── opening           retried
@@ -46,6 +57,7 @@ struct HostedPartition {
   std::optional<std::size_t> missing_in;  // a missing directory that may hold the log, so none is created
 
   FoundReplica found;  // while opening, no_space or failed
+  std::optional<Suspicion> suspicion;
   // Set while the log is moving to another directory.
   std::optional<FutureLog> future;
 
@@ -58,6 +70,7 @@ struct HostedPartition {
   bool is_being_removed() const { return state == State::cancelled || state == State::removing; }
   bool has_open_log() const { return state == State::open || state == State::moving; }
   bool is_online() const { return state == State::open && partition->online(); }
+  bool is_suspect() const { return suspicion.has_value(); }
   // Whether any file of the log exists on this node.
   bool has_files() const { return has_folder || !found.empty(); }
 };

@@ -59,7 +59,7 @@ void Partition::assign(const Assignment& assignment) {
   leader_epoch_ = assignment.leader_epoch;
   const bool follows_others = !leader_.has_value() && leader_epoch_ > 0;
   stop_leading();
-  if (assignment.leader == identity_.self) {
+  if (assignment.leader == identity_.self && !is_suspect) {
     if (follows_others) store_.admission().mutable_producers().on_leading_after_others(reactor_.now());
     if (store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
     replica::Leader::Start start;
@@ -78,7 +78,7 @@ void Partition::assign(const Assignment& assignment) {
     settle();
     events_.on_leading(*this);
   }
-  follow(leader_.has_value() ? no_node : assignment.leader);
+  follow(assignment.leader == identity_.self ? no_node : assignment.leader);
   events_.on_change(*this);
 }
 
@@ -159,7 +159,7 @@ std::uint64_t Partition::visible_bytes(NodeId reader) const {
 Offset Partition::last_stable_offset() const { return store_.admission().last_stable_offset(high_watermark_); }
 
 ErrorCode Partition::check_leader(Epoch callers_epoch) const {
-  if (!online_) return ErrorCode::kafka_storage_error;
+  if (!online_ || is_suspect) return ErrorCode::kafka_storage_error;
   if (callers_epoch != no_epoch && callers_epoch < leader_epoch_) return ErrorCode::fenced_leader_epoch;
   if (callers_epoch != no_epoch && callers_epoch > leader_epoch_) return ErrorCode::unknown_leader_epoch;
   if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;

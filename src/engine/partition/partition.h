@@ -197,6 +197,8 @@ class Partition final : private StoreListener {
   bool is_uncleanable = false;
 
   Integrity integrity;
+  // Maintained by the ReplicaManager: the log may lack records, so it follows but neither leads nor serves.
+  bool is_suspect = false;
 
   // Maintained by ReadProcessor: the reads that wait for this partition.
   std::vector<std::uint64_t> parked;

@@ -24,9 +24,15 @@ class LogOpener {
   void claim_found(HostedPartition& hosted);
   // Opens `hosted.found`, or creates a log if nothing was found. Returns the replica's next state.
   io::Task<HostedPartition::State> open(HostedPartition& hosted);
+  const Logger& logger() const { return logger_; }
 
  private:
   io::Task<HostedPartition::State> create_or_open(HostedPartition& hosted);
+  // The steps before a log is opened. Each returns false if it could not write.
+  io::Task<bool> discard_damaged(HostedPartition& hosted);
+  io::Task<bool> prepare_found(HostedPartition& hosted);
+  io::Task<bool> create(HostedPartition& hosted);
+  io::Task<void> finish(HostedPartition& hosted, OpenReport report);
 
   Partition::Deps partition_deps_;
   Logger logger_;

@@ -165,6 +165,7 @@ void ReplicaManager::Impl::assign(Assignment assignment, configs::TopicSettings 
   hosted.settings = settings;
   if (is_new) return opener.begin(hosted);
   hosted.is_reassigned = hosted.is_being_removed();
+  SuspectMonitor::on_assigned(hosted);
   if (hosted.is_opening() || hosted.is_being_removed()) return;  // applied when that has finished
   hosted.partition->configure(settings);
   hosted.partition->assign(hosted.assignment);

@@ -29,7 +29,8 @@ ReplicaMover::ReplicaMover(io::Reactor& reactor, Logger logger, HostedPartitions
 ErrorCode ReplicaMover::begin(const MoveQuery& query) {
   HostedPartition* hosted = partitions_.serving(query.partition).value_or(nullptr);
   if (hosted == nullptr) return ErrorCode::replica_not_available;
-  if (health_.has_failed(query.directory) || !hosted->is_online()) return ErrorCode::kafka_storage_error;
+  if (health_.has_failed(query.directory) || !hosted->is_online() || hosted->is_suspect())
+    return ErrorCode::kafka_storage_error;
   const Partition::Identity& identity = hosted->partition->identity();
   if (identity.directory == query.directory) {
     hosted->future.reset();

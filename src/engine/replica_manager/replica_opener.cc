@@ -22,6 +22,7 @@ ReplicaOpener::ReplicaOpener(io::Reactor& reactor, HostedPartitions& partitions,
       log_opener_(log_opener),
       reads_(reads),
       remover_(remover),
+      suspects_(reactor, log_opener.logger(), partitions, [this](const TopicPartition& id) { reopen(id); }),
       tasks_(reactor.ready()) {}
 
 void ReplicaOpener::begin(HostedPartition& hosted) {
@@ -94,9 +95,10 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
     for (const Offset base : store.contradicted_segments())
       partitions_.report_suspect(hosted.assignment.partition, base);
     const std::size_t directory = hosted.partition->identity().directory;
-    if (health_.directory(directory).id != hosted.assignment.directory)
+    if (health_.directory(directory).id != hosted.assignment.directory && !hosted.is_suspect())
       misplaced_.push_back({hosted.assignment.partition, directory});
   }
+  if (!is_cancelled) suspects_.on_opened(hosted);
   notify_waiters(hosted);
   if (state == State::failed && hosted.partition->integrity.failed_to_open)
     partitions_.report_suspect(hosted.assignment.partition, no_offset);
@@ -108,7 +110,10 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
   partitions_.operations().end();
 }
 
-std::vector<MisplacedLog> ReplicaOpener::take_misplaced() { return std::exchange(misplaced_, {}); }
+std::vector<MisplacedLog> ReplicaOpener::take_misplaced() {
+  suspects_.add_reports(misplaced_);
+  return std::exchange(misplaced_, {});
+}
 
 namespace {
 

@@ -11,6 +11,7 @@
 #include "engine/replica_manager/log_opener.h"
 #include "engine/replica_manager/read_processor.h"
 #include "engine/replica_manager/replica_remover.h"
+#include "engine/replica_manager/suspect_monitor.h"
 #include "io/reactor.h"
 
 namespace highwater::engine {
@@ -31,7 +32,8 @@ class ReplicaOpener {
   // Enters `state`, applies the pending assignment or removal, and ends one of HostedPartitions::operations().
   void end(HostedPartition& hosted, HostedPartition::State state);
 
-  // Returns the logs opened since the last call that are not in their assigned directory.
+  // Returns the logs opened since the last call that are not in their assigned directory, and the suspect
+  // ones that the metadata does not show as lost.
   std::vector<MisplacedLog> take_misplaced();
 
  private:
@@ -47,6 +49,7 @@ class ReplicaOpener {
   LogOpener& log_opener_;
   ReadProcessor& reads_;
   ReplicaRemover& remover_;
+  SuspectMonitor suspects_;
   std::vector<MisplacedLog> misplaced_;
   std::deque<TopicPartition> due_;  // queued for a later loop iteration
   Instant turn_;                    // the loop iteration that begun_ refers to

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "foundation/base/whole_number.h"
+#include "foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 
@@ -23,6 +25,8 @@ std::string_view trim(std::string_view text) {
   while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
   return text;
 }
+
+std::string checksum_line(std::string_view text) { return fmt::format("{:08x}\n", crypto::crc32c(as_bytes(text))); }
 
 }  // namespace
 
@@ -55,6 +59,17 @@ Result<OffsetsByName> parse_offset_checkpoint(std::string_view text) {
   }
   if (lines != *count) return failure(fmt::format("it announces {} entries and holds {}", *count, lines));
   return offsets;
+}
+
+std::string protected_checkpoint_text(const OffsetsByName& offsets) {
+  const std::string text = offset_checkpoint_text(offsets);
+  return text + checksum_line(text);
+}
+
+Result<OffsetsByName> parse_protected_checkpoint(std::string_view text) {
+  const std::string_view body = text.substr(0, text.size() - std::min(text.size(), checksum_line("").size()));
+  if (body.empty() || text.substr(body.size()) != checksum_line(body)) return failure("its checksum is wrong");
+  return parse_offset_checkpoint(body);
 }
 
 std::string partition_metadata_text(const Uuid& topic_id) {

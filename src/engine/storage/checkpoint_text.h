@@ -2,6 +2,7 @@
 //   offset checkpoints   "0\n<count>\n<topic> <partition> <offset>\n..."   OffsetCheckpointFile
 //   partition.metadata   "version: 0\ntopic_id: <22 characters>"          PartitionMetadataFile
 //   .kafka_cleanshutdown {"version":0,"brokerEpoch":N}                    CleanShutdownFileHandler
+//   protected checkpoint an offset checkpoint and a last line with its CRC-32C
 #pragma once
 
 #include <cstdint>
@@ -20,14 +21,19 @@ namespace highwater::engine {
 inline constexpr std::string_view recovery_point_checkpoint_name = "recovery-point-offset-checkpoint";
 inline constexpr std::string_view high_watermark_checkpoint_name = "replication-offset-checkpoint";
 inline constexpr std::string_view log_start_checkpoint_name = "log-start-offset-checkpoint";
+inline constexpr std::string_view protected_starts_name = "highwater-log-starts";
 inline constexpr std::string_view compacted_checkpoint_name = "cleaner-offset-checkpoint";
+inline constexpr std::string_view protected_compacted_name = "highwater-cleaner-offsets";
 inline constexpr std::string_view clean_shutdown_name = ".kafka_cleanshutdown";
+inline constexpr std::size_t checkpoint_bytes_max = std::size_t{256} << 20;
 
 // By topic name and partition; names, because that is what the file holds.
 using OffsetsByName = std::map<std::pair<std::string, std::int32_t>, Offset>;
 
 std::string offset_checkpoint_text(const OffsetsByName& offsets);
 Result<OffsetsByName> parse_offset_checkpoint(std::string_view text);
+std::string protected_checkpoint_text(const OffsetsByName& offsets);
+Result<OffsetsByName> parse_protected_checkpoint(std::string_view text);
 
 std::string partition_metadata_text(const Uuid& topic_id);
 Result<Uuid> parse_partition_metadata(std::string_view text);

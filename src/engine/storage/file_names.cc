@@ -40,6 +40,12 @@ std::optional<OffsetFileName> parse_offset_file_name(std::string_view name) {
   return parsed;
 }
 
+std::string set_aside_file_name(std::string_view topic, std::int32_t index, Offset from, std::int64_t now_ms) {
+  constexpr std::size_t topic_length_max = 180;  // so that the name fits a directory entry
+  const std::string partition = partition_directory_name(topic.substr(0, topic_length_max), index);
+  return offset_file_name(from, fmt::format(".{}.{}{}", partition, now_ms, set_aside_ending));
+}
+
 std::string join_path(std::string_view directory, std::string_view name) {
   std::string path;
   path.reserve(directory.size() + 1 + name.size());

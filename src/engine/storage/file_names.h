@@ -24,6 +24,7 @@ inline constexpr std::string_view swap = ".swap";        // a finished one, not 
 
 inline constexpr std::string_view epoch_checkpoint_name = "leader-epoch-checkpoint";
 inline constexpr std::string_view partition_metadata_name = "partition.metadata";
+inline constexpr std::string_view suspect_marker_name = "highwater-suspect";
 inline constexpr std::size_t directory_name_max = 255;
 
 // Twenty digits and the suffix.
@@ -36,6 +37,10 @@ struct OffsetFileName {
   std::string_view suffix;  // from the first dot on
 };
 std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
+
+// A file in the root of a log directory with records that a replica gave up, from offset `from` on.
+inline constexpr std::string_view set_aside_ending = ".set-aside.log";  // kafka-dump-log reads it as a segment
+std::string set_aside_file_name(std::string_view topic, std::int32_t index, Offset from, std::int64_t now_ms);
 
 std::string join_path(std::string_view directory, std::string_view name);
 

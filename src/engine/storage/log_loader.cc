@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/storage/checkpoint_text.h"
 #include "engine/storage/file_names.h"
 #include "engine/storage/producer_rebuild.h"
 #include "engine/storage/segment_scanner.h"
@@ -61,15 +62,34 @@ Failure LogLoader::damaged(std::string text) {
   return {std::move(text)};
 }
 
+// `end` is the first offset that is lost.
+Failure LogLoader::damaged(const Segment& segment, Offset end, std::string text) {
+  damaged_segment_ = segment.base;
+  known_end_ = end + 1;
+  return damaged(std::move(text));
+}
+
+bool LogLoader::finds_losses() const { return plan_.finds_losses && !HW_PLANTED("damage_taken_for_torn_write"); }
+
+Offset LogLoader::synced_offset() const {
+  const bool counts = finds_losses() && (plan_.was_closed_cleanly || syncs_each_write());
+  return std::max(plan_.recovery_point, counts ? plan_.high_watermark : 0);
+}
+
 bool LogLoader::lost_below_recovery_point(Offset end) const {
   return std::max({end, plan_.log_start, plan_.covered}) < plan_.recovery_point;
 }
 
-Failure LogLoader::ends_too_early(const std::string& path, Offset end) {
-  return damaged(
-      fmt::format("{} ends at offset {}, although everything below {} was flushed; nothing was changed. To go on with "
-                  "what is there, stop the node and remove recovery-point-offset-checkpoint",
-                  path, end, plan_.recovery_point));
+bool LogLoader::lost_below_synced_offset(Offset end) const {
+  return std::max({end, plan_.log_start, plan_.covered}) < synced_offset();
+}
+
+Failure LogLoader::ends_too_early(const Segment* segment, Offset end) {
+  std::string text = fmt::format("{} ends at offset {}, although everything below {} was flushed; nothing was changed",
+                                 segment != nullptr ? segment->log.path() : store_.directory_, end, synced_offset());
+  if (!plan_.finds_losses)
+    text += ". To go on with what is there, stop the node and remove recovery-point-offset-checkpoint";
+  return segment != nullptr ? damaged(*segment, end, std::move(text)) : damaged(std::move(text));
 }
 
 io::Task<Result<OpenReport, OpenFailure>> LogStore::open(OpenPlan plan) {
@@ -87,7 +107,9 @@ io::Task<Result<OpenReport, OpenFailure>> LogLoader::open() {
   for (;;) {
     auto report = co_await load();
     if (!is_overlong() && report.has_value()) co_return *report;
-    if (!is_overlong()) co_return std::unexpected(OpenFailure{std::move(report.error()), cause_});
+    if (!is_overlong())
+      co_return std::unexpected(
+          OpenFailure{std::move(report.error()), cause_, damaged_segment_, std::max(known_end_, synced_offset())});
     auto done = co_await split();
     if (!done.has_value()) co_return std::unexpected(OpenFailure{std::move(done.error()), cause_});
     store_.segments_.clear();
@@ -113,6 +135,7 @@ io::Task<Result<OpenReport>> LogLoader::load() {
   for (const io::DirectoryEntry& entry : *again) {
     const auto name = parse_offset_file_name(entry.name);
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
+    if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
   }
   if (bases.empty()) {
     auto made = co_await make_new();
@@ -123,10 +146,9 @@ io::Task<Result<OpenReport>> LogLoader::load() {
   if (opened.has_value()) opened = co_await find_overlong();
   if (!opened.has_value()) co_return std::unexpected(opened.error());
   if (is_overlong()) co_return report_;
-  const Offset log_start = std::max(plan_.log_start, store_.segments_.front()->base);
-  store_.admission_ = log::Admission(log_start, log_start);
-  auto epochs = co_await load_epochs();
-  if (!epochs.has_value()) co_return std::unexpected(epochs.error());
+  auto started = co_await load_start();
+  if (!started.has_value()) co_return std::unexpected(started.error());
+  const Offset log_start = store_.start();
 
   Result<Offset> end = plan_.log_start;
   if (plan_.was_closed_cleanly) {
@@ -162,6 +184,66 @@ io::Task<Result<OpenReport>> LogLoader::load() {
   co_return report_;
 }
 
+io::Task<Result<void>> LogLoader::load_start() {
+  store_.admission_ = log::Admission(store_.segments_.front()->base, store_.segments_.front()->base);
+  auto loaded = co_await load_epochs();
+  if (!loaded.has_value()) co_return loaded;
+  log::EpochCache epochs = store_.admission_.epochs();
+  std::optional<Offset> by_epochs;
+  if (store_.epochs_on_disk_ && epochs.earliest().has_value()) by_epochs = epochs.earliest()->start_offset;
+  choose_start(by_epochs);
+  loaded = co_await restore_first_segment(by_epochs);
+  const Offset log_start = std::max(plan_.log_start, store_.segments_.front()->base);
+  store_.admission_ = log::Admission(log_start, log_start);
+  store_.admission_.mutable_epochs() = std::move(epochs);
+  co_return loaded;
+}
+
+// Followers delete what lies below their leader's start, so Kafka's checkpoint, which has no checksum, does not decide
+// alone. Ours is outdated after another program has used the directory. The median of three outvotes any one of them.
+void LogLoader::choose_start(std::optional<Offset> by_epochs) {
+  if (plan_.protected_start == no_offset) return;
+  const Offset first = store_.segments_.front()->base;
+  const Offset checkpointed = plan_.log_start;
+  const auto [low, high] = std::minmax(checkpointed, plan_.protected_start);
+  plan_.log_start = std::clamp(by_epochs.value_or(plan_.protected_start), low, high);
+  if (std::max(plan_.log_start, first) != std::max(checkpointed, first))
+    store_.logger_.warn("{} starts at offset {}, although {} says {}; that entry is damaged or outdated",
+                        store_.directory_, std::max(plan_.log_start, first), log_start_checkpoint_name, checkpointed);
+}
+
+// Without its first segment the log would start later, and followers would delete those records too. An empty segment
+// keeps the start, and is repaired like any other that ends too early. After a crash the checkpoints may lag behind the
+// deletion of segments, so then only indexes that were left behind show the loss.
+io::Task<Result<void>> LogLoader::restore_first_segment(std::optional<Offset> by_epochs) {
+  const Offset first = store_.segments_.front()->base;
+  const Offset start = std::max(plan_.log_start, by_epochs.value_or(0));
+  std::optional<Offset> base;
+  for (const std::string& orphan : first_orphans_) {
+    const Offset offset = parse_offset_file_name(orphan)->offset;
+    if (!base.has_value() || offset <= start) base = offset;
+  }
+  const bool is_start_exact = plan_.was_closed_cleanly && by_epochs.has_value() && plan_.protected_start != no_offset;
+  if (!base.has_value() && is_start_exact && !is_compacted()) base = start;
+  if (plan_.finds_losses && base.has_value() && start < first) {
+    const std::string path = join_path(store_.directory_, offset_file_name(*base, suffix::log));
+    store_.logger_.error("{} is missing, with offsets {} to {}; an empty segment takes its place until it is repaired",
+                         path, std::max(*base, start), first - 1);
+    auto created = co_await store_.shared_.files.replace_file(path, Slice());
+    if (!created.has_value()) co_return std::unexpected(broken(path, created.error()));
+    std::vector<Offset> bases{*base};
+    for (const auto& segment : store_.segments_) bases.push_back(segment->base);
+    store_.segments_.clear();
+    auto opened = co_await open_segments(std::move(bases));
+    if (!opened.has_value()) co_return opened;
+  }
+  for (const std::string& orphan : std::exchange(first_orphans_, {})) {
+    auto removed = co_await remove(join_path(store_.directory_, orphan));
+    if (!removed.has_value()) co_return removed;
+  }
+  co_return Result<void>{};
+}
+
 io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
   log::EpochCache& known = store_.admission_.mutable_epochs();
   const bool beyond = known.truncate_from_end(end);
@@ -186,8 +268,8 @@ io::Task<io::IoStatus> LogLoader::make_directory() {
 }
 
 io::Task<Result<void>> LogLoader::make_new() {
-  if (lost_below_recovery_point(plan_.log_start))
-    co_return std::unexpected(ends_too_early(store_.directory_, plan_.log_start));
+  if (plan_.protected_start != no_offset) plan_.log_start = plan_.protected_start;
+  if (lost_below_synced_offset(plan_.log_start)) co_return std::unexpected(ends_too_early(nullptr, plan_.log_start));
   store_.admission_ = log::Admission(plan_.log_start, plan_.log_start);
   store_.written_end_ = store_.durable_end_ = plan_.log_start;
   store_.add_segment(plan_.log_start);
@@ -243,10 +325,17 @@ io::Task<Result<void>> LogLoader::clean_up(std::vector<io::DirectoryEntry> entri
     if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
   }
   if (swaps.empty()) {
+    const std::set<std::string> leaving(doomed.begin(), doomed.end());
+    first_orphans_.clear();
     for (const std::string& other : others) {
       const auto name = parse_offset_file_name(other);
-      if (is_index(name->suffix) && !logs.contains(name->offset)) doomed.push_back(other);
+      if (!is_index(name->suffix) || logs.contains(name->offset)) continue;
+      const bool is_deleted = leaving.contains(offset_file_name(name->offset, suffix::log).append(suffix::deleted));
+      const bool is_first = !logs.empty() && name->offset < *logs.begin();
+      (is_first && !is_deleted ? first_orphans_ : doomed).push_back(other);
     }
+    // The indexes go before the `.deleted` files that explain them.
+    std::ranges::reverse(doomed);
   }
   for (const std::string& name : doomed) {
     auto removed = co_await remove(join_path(store_.directory_, name));
@@ -461,13 +550,14 @@ io::Task<Result<Offset>> LogLoader::load_cleanly() {
   auto read = co_await read_to_end(active, end);
   if (!read.has_value()) co_return std::unexpected(read.error());
   active.largest_is_counted = true;
-  if (lost_below_recovery_point(end)) co_return std::unexpected(ends_too_early(active.log.path(), end));
+  if (lost_below_synced_offset(end)) co_return std::unexpected(ends_too_early(&active, end));
   if (end > plan_.recovery_point) {  // unusual after a clean stop
     const log::FlushedLog flushed{plan_.recovery_point, is_compacted()};
     auto jumps = co_await has_jump(store_.reactor_, active, flushed);
     if (!jumps.has_value()) co_return std::unexpected(broken(active.log.path(), jumps.error()));
     if (*jumps)
-      co_return std::unexpected(damaged(fmt::format("{} is damaged: its offsets skip {}, where the log was closed",
+      co_return std::unexpected(damaged(active, active.base,
+                                        fmt::format("{} is damaged: its offsets skip {}, where the log was closed",
                                                     active.log.path(), plan_.recovery_point)));
   }
   if (end - 1 - active.base > log::relative_offset_max) {
@@ -530,8 +620,10 @@ io::Task<Result<void>> LogLoader::read_to_end(Segment& segment, Offset& end) {
     }
   }
   if (scanner.end() != records::ScanEnd::clean)
-    co_return std::unexpected(damaged(fmt::format("{}: damaged at byte {}, although the log was closed cleanly",
-                                                  segment.log.path(), scanner.position())));
+    co_return std::unexpected(
+        damaged(segment, segment.base,
+                fmt::format("{}: damaged at byte {}, although the log was closed cleanly at offset {}",
+                            segment.log.path(), scanner.position(), synced_offset())));
   if (last.position == 0) co_return Result<void>{};
   SegmentScanner first(store_.reactor_, segment.log, 0, segment.written);
   auto more = co_await first.load();

@@ -1,6 +1,6 @@
 // Opens the files of one log: cleans up what a crash left, loads segments and checkpoints, recovers what was not
-// flushed. Rules of Kafka's LogLoader, and one that is stricter: bytes below the recovery point are never cut; when
-// they are damaged, or the log ends before it, the log is not opened, and the message says where.
+// flushed. Rules of Kafka's LogLoader, and one that is stricter: only a torn write is cut. A log that is damaged, or
+// ends before an offset that it is known to have reached, is not opened, and the message says where.
 //
 // What recovery found valid is synced before the log opens, since after a killed process it may be in the page cache
 // only. A segment with offsets that its index cannot hold is split, and then the log is loaded again.
@@ -27,6 +27,9 @@ class LogLoader {
   io::Task<Result<void>> clean_up(std::vector<io::DirectoryEntry> entries);
   io::Task<Result<void>> finish_swaps(std::vector<std::string> swaps, std::vector<std::string> others);
   io::Task<Result<void>> open_segments(std::vector<Offset> bases);
+  io::Task<Result<void>> load_start();
+  void choose_start(std::optional<Offset> by_epochs);
+  io::Task<Result<void>> restore_first_segment(std::optional<Offset> by_epochs);
   io::Task<Result<void>> load_epochs();
   io::Task<Result<void>> read_epochs(std::size_t number);
   io::Task<void> fit_epochs(Offset start, Offset end);
@@ -47,6 +50,11 @@ class LogLoader {
   static void note_aborted(Segment& segment, const log::Admission::Applied& applied);
   // Where the valid part of the segment ends; the log's end moves along.
   io::Task<Result<std::uint64_t>> recover_segment(Segment& segment);
+  // Both fail unless the log may be cut, or go on, at its current end.
+  io::Task<Result<void>> check_invalid_rest(Segment& segment, std::uint64_t position, const char* why, Offset end);
+  Result<void> check_segment_end(const Segment& segment);
+  bool has_gap_after(const Segment& segment) const;
+  bool has_records_after(const Segment& segment) const;
   io::Task<Result<void>> write_again(Segment& segment);
   io::Task<Result<void>> cut_at(std::size_t segment, std::uint64_t position);
   io::Task<Result<Offset>> drop_empty_segments(Offset end);
@@ -69,17 +77,29 @@ class LogLoader {
 
   Failure broken(const std::string& path, io::IoError error);
   Failure damaged(std::string text);
+  Failure damaged(const Segment& segment, Offset end, std::string text);
+  bool finds_losses() const;
+  // Whether a write is synced before its records count as committed, and before the next segment is begun.
+  bool syncs_each_write() const { return store_.settings_.durability == configs::Durability::fsync; }
+  // Everything below it was on the disk.
+  Offset synced_offset() const;
   bool is_compacted() const { return plan_.was_compacted || store_.settings_.cleanup_compact; }
   // Whether records are missing when a log ends at `end`: everything below the recovery point was on the disk.
   bool lost_below_recovery_point(Offset end) const;
-  Failure ends_too_early(const std::string& path, Offset end);
+  bool lost_below_synced_offset(Offset end) const;
+  // `segment` is null for a log without any.
+  Failure ends_too_early(const Segment* segment, Offset end);
 
   LogStore& store_;
   OpenPlan plan_;
   OpenReport report_;
   bool epochs_are_new_ = false;
-  std::vector<Piece> pieces_;  // of a segment that must be split before the log can be loaded
-  OpenFailure::Cause cause_ = OpenFailure::Cause::doubt;  // of what was last told
+  std::vector<Piece> pieces_;               // of a segment that must be split before the log can be loaded
+  std::vector<std::string> first_orphans_;  // indexes below the first segment whose `.log` was not being deleted
+  // Of the last failure.
+  OpenFailure::Cause cause_ = OpenFailure::Cause::doubt;
+  std::optional<Offset> damaged_segment_;
+  Offset known_end_ = 0;
 };
 
 }  // namespace highwater::engine

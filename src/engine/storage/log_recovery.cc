@@ -1,5 +1,5 @@
 // Recovery of a log that was not closed cleanly: what the recovery point does not cover is read batch by batch, and the
-// log ends where the first one is not whole.
+// log ends at a torn write. Other damage keeps it closed.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 #include "engine/storage/log_loader.h"
 #include "engine/storage/producer_rebuild.h"
 #include "engine/storage/segment_scanner.h"
+#include "engine/storage/torn_write.h"
 #include "machines/log/offset_jump.h"
 #include "protocol/records/legacy.h"
 
@@ -83,7 +84,7 @@ io::Task<Result<Offset>> LogLoader::recover() {
     auto removed = co_await rebuild.remove_useless();
     if (!removed.has_value()) co_return std::unexpected(broken(store_.directory_, removed.error()));
     ++report_.recovered_segments;
-    const bool torn = *valid < segment.written;
+    const bool torn = *valid < segment.written || (has_gap_after(segment) && has_records_after(segment));
     if (torn) {
       auto cut = co_await cut_at(i, *valid);
       if (!cut.has_value()) co_return std::unexpected(cut.error());
@@ -145,29 +146,74 @@ io::Task<Result<std::uint64_t>> LogLoader::recover_segment(Segment& segment) {
     pieces_ = std::move(*pieces);
     if (is_overlong()) co_return valid;
   }
+  Result<void> checked;
   if (valid != file_size) {
     // An overlap after a gap means that the earlier batch has a wrong base offset, so the log end is unknown.
-    const bool doubts_end = why == offsets_taken && gap_begin < plan_.recovery_point;
-    if (why == nullptr) why = "incomplete";
+    const bool doubts_end = why == offsets_taken && gap_begin < (finds_losses() ? INT64_MAX : plan_.recovery_point);
     const Offset end = doubts_end ? gap_begin : store_.admission_.log_end();
-    if (end < plan_.recovery_point)
-      co_return std::unexpected(damaged(
-          fmt::format("{} is damaged at byte {} ({}), where offset {} should be, although everything below {} was "
-                      "flushed; nothing was cut",
-                      segment.log.path(), valid, why, end, plan_.recovery_point)));
-    store_.logger_.warn("{} holds no valid batch at byte {} of {} ({}): the log ends at offset {}", segment.log.path(),
-                        valid, file_size, why, end);
+    if (why == nullptr) why = "incomplete";
+    checked = co_await check_invalid_rest(segment, valid, why, end);
   } else {
-    // No segment behind the one with the recovery point fills such a hole. Compaction may have made it.
-    const bool may_be_compacted = is_compacted() && &segment != store_.segments_.back().get();
-    const Offset end = store_.admission_.log_end();
-    if (lost_below_recovery_point(end) && !may_be_compacted)
-      co_return std::unexpected(ends_too_early(segment.log.path(), end));
+    checked = check_segment_end(segment);
   }
+  if (!checked.has_value()) co_return std::unexpected(checked.error());
   // Not before it is known that the log opens: of a damaged one nothing changes.
   auto stale = co_await remove(segment.path(suffix::txn_index));
   if (!stale.has_value()) co_return std::unexpected(stale.error());
   co_return valid;
+}
+
+bool LogLoader::has_gap_after(const Segment& segment) const {
+  const Segment* next = store_.segment_after(segment.base);
+  return finds_losses() && !is_compacted() && next != nullptr &&
+         std::max(store_.admission_.log_end(), plan_.log_start) < next->base;
+}
+
+bool LogLoader::has_records_after(const Segment& segment) const {
+  return std::ranges::any_of(
+      store_.segments_, [&segment](const auto& other) { return other->base > segment.base && other->written > 0; });
+}
+
+io::Task<Result<void>> LogLoader::check_invalid_rest(Segment& segment, std::uint64_t position, const char* why,
+                                                     Offset end) {
+  std::string evidence;
+  if (end < plan_.recovery_point || lost_below_synced_offset(end)) {
+    evidence = fmt::format("everything below {} was flushed", synced_offset());
+  } else if (finds_losses() && syncs_each_write() && has_records_after(segment)) {
+    evidence = "it was flushed before the next segment was begun";
+  } else if (finds_losses()) {
+    auto file = co_await segment.log.use();
+    if (!file.has_value()) co_return std::unexpected(broken(segment.log.path(), file.error()));
+    const std::size_t length = std::min<std::uint64_t>(InvalidRest::bytes_max, segment.written - position);
+    auto bytes = co_await (*file)->read(position, length);
+    if (!bytes.has_value()) co_return std::unexpected(broken(segment.log.path(), bytes.error()));
+    if (!may_be_torn_write({bytes->view(), position, end})) evidence = "the batch was written completely";
+  }
+  if (!evidence.empty())
+    co_return std::unexpected(
+        damaged(segment, end,
+                fmt::format("{} is damaged at byte {} ({}), where offset {} should be, although {}; nothing was cut",
+                            segment.log.path(), position, why, end, evidence)));
+  store_.logger_.warn("{} holds no valid batch at byte {} of {} ({}): the log ends at offset {}", segment.log.path(),
+                      position, segment.written, why, end);
+  co_return Result<void>{};
+}
+
+// No segment behind the one with the recovery point fills a gap below it. Compaction may have made the gap.
+Result<void> LogLoader::check_segment_end(const Segment& segment) {
+  const Offset end = store_.admission_.log_end();
+  const Segment* next = store_.segment_after(segment.base);
+  if (next != nullptr && is_compacted()) return {};
+  const bool has_gap = has_gap_after(segment);
+  const bool may_be_end = next == nullptr || has_gap;
+  if (lost_below_recovery_point(end) || (may_be_end && lost_below_synced_offset(std::max(end, segment.base))))
+    return std::unexpected(ends_too_early(&segment, end));
+  if (!has_gap || !has_records_after(segment)) return {};
+  std::string text =
+      fmt::format("{} ends at offset {}, although the next segment begins at {}", segment.log.path(), end, next->base);
+  if (syncs_each_write()) return std::unexpected(damaged(segment, next->base - 1, text + "; nothing was cut"));
+  store_.logger_.warn("{}: the log ends at offset {}", text, end);
+  return {};
 }
 
 // After a failed sync the kernel calls pages clean that the disk never got, and goes on showing them: what was read

@@ -93,8 +93,18 @@ io::Task<bool> LogStore::roll_at(Offset offset) {
 Result<void, StoreError> LogStore::move_start(Offset offset) {
   if (state_ == State::fenced) return std::unexpected(StoreError::fenced);
   if (offset < start() || offset > end()) return std::unexpected(StoreError::out_of_range);
-  if (admission_.advance_start(offset)) epochs_dirty_ = true;
+  if (!admission_.advance_start(offset)) return {};
+  epochs_dirty_ = true;
+  tasks_.spawn(record_start());
   return {};
+}
+
+// The first leader epoch begins at the log's start, which decides when the two checkpoints of the start disagree.
+// Nothing waits for this write, so the epochs stay dirty.
+io::Task<void> LogStore::record_start() {
+  io::NewFile file = epochs_file();
+  const auto written = co_await shared_.files.file_system().replace_file(std::move(file.path), std::move(file.content));
+  static_cast<void>(written);
 }
 
 // As LogSegment.toString.

@@ -104,11 +104,17 @@ struct OpenPlan {
   Offset log_start = 0;
   Offset covered = 0;          // below it a snapshot holds everything: a log that ends there is behind, not damaged
   bool was_compacted = false;  // at some time: offsets may be missing, whatever its settings say now
+  // The rest is for the logs of partitions. With `finds_losses`, damage above the recovery point is refused too, and a
+  // missing first segment is replaced by an empty one.
+  bool finds_losses = false;
+  Offset high_watermark = 0;
+  Offset protected_start = no_offset;  // `log_start` as a file with a checksum has it
 };
 
 struct OpenReport {
   std::uint64_t truncated_bytes = 0;  // above the recovery point
   std::uint32_t recovered_segments = 0;
+  bool has_suspect_marker = false;
 };
 
 // Doubt: the disk failed to do what it was asked, which other logs there may meet too. Damage: it gave what cannot be
@@ -117,6 +123,9 @@ struct OpenReport {
 struct OpenFailure : Failure {
   enum class Cause : std::uint8_t { doubt, damage, no_room };
   Cause cause = Cause::doubt;
+  // For damage: the base offset of the segment, if there is one, and an offset that the log has once reached.
+  std::optional<Offset> segment = {};
+  Offset known_end = 0;
 };
 
 class LogStore final : private io::TurnEndHook {
@@ -408,6 +417,7 @@ class LogStore final : private io::TurnEndHook {
   io::Task<std::string> describe(Segment& segment);
   io::Task<void> remove_later(std::vector<std::string> paths);
   io::Task<void> remove_log(std::string path);
+  io::Task<void> record_start();
 
   SegmentRules segment_rules() const;
   std::int64_t segment_ms() const;

@@ -11,6 +11,7 @@
 #include <span>
 
 #include "foundation/base/utf8.h"
+#include "node/format/accept_loss_verb.h"
 #include "node/format/feature_verbs.h"
 #include "node/format/format_verb.h"
 #include "node/init/init_verb.h"
@@ -177,6 +178,16 @@ void add_init(CLI::App& app, InitArguments& arguments, Verb& verb) {
   init->callback([&] { verb = [&arguments] { return run_init(arguments); }; });
 }
 
+void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) {
+  CLI::App* accept = app.add_subcommand("accept-loss", "Give up the records that logs of a stopped broker have lost");
+  accept->add_option("PARTITION", arguments.partitions, "The logs, each as TOPIC-PARTITION");
+  accept->add_option("-c,--config", arguments.config, "The server.properties of the broker")
+      ->option_text("FILE")
+      ->required();
+  accept->add_flag("--all", arguments.all, "Every log that is marked as suspect");
+  accept->callback([&] { verb = [&arguments] { return run_accept_loss(arguments); }; });
+}
+
 // main() runs the tools before these verbs are read; here they are for the help, and for words that come near.
 void add_tools(CLI::App& app, Verb& verb) {
   for (CLI::App* own : app.get_subcommands({})) own->group("Nodes");
@@ -220,6 +231,7 @@ int run(std::vector<std::string> arguments) {
   FormatArguments format;
   StorageArguments storage;
   InitArguments init;
+  AcceptLossArguments accept_loss;
   bool uuid_asked = false;
   add_dev(app, dev, verb);
   add_server(app, server, verb);
@@ -228,6 +240,7 @@ int run(std::vector<std::string> arguments) {
   format_verb->callback([&] { verb = [&] { return uuid_asked ? print_random_uuid() : format_or_complain(format); }; });
   add_storage(app, storage, verb);
   add_init(app, init, verb);
+  add_accept_loss(app, accept_loss, verb);
   app.add_subcommand("keys", "Tell every configuration key, as Markdown")->callback([&verb] { verb = run_keys; });
   add_tools(app, verb);
   arguments = without_short_equals(arguments);

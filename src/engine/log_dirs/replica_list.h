@@ -1,0 +1,39 @@
+// The file `highwater-replicas` of one log directory: the replicas that were created there, with their topic ids. It
+// tells a folder that was lost from one that was never created, also before any checkpoint names the log. Rewritten at
+// each start and appended to afterwards; a line may outlive its replica. Format: docs/formats/log-directory.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "foundation/base/ids.h"
+#include "foundation/base/uuid.h"
+
+namespace highwater::engine {
+
+inline constexpr std::string_view replica_list_name = "highwater-replicas";
+// Nothing is appended beyond this size until the next start.
+inline constexpr std::size_t replica_list_bytes_max = std::size_t{256} << 20;
+
+struct ReplicaList {
+  std::optional<BrokerEpoch> broker_epoch;  // of the process that wrote it
+  // By topic name and partition. Of several lines for one name, the last counts.
+  std::map<std::pair<std::string, std::int32_t>, Uuid> topic_ids;
+
+  std::optional<Uuid> find(const std::string& topic, std::int32_t index) const;
+};
+
+// True also if they differ in one character. Random ids never differ so little, so one of the two is damaged then.
+bool is_same_topic(const Uuid& one, const Uuid& other);
+
+std::string replica_list_text(const ReplicaList& list);
+std::string replica_list_line(std::string_view topic, std::int32_t index, const Uuid& topic_id);
+// Skips the lines that cannot be read.
+ReplicaList parse_replica_list(std::string_view text);
+
+}  // namespace highwater::engine

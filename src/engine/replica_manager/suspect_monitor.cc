@@ -1,0 +1,155 @@
+#include "engine/replica_manager/suspect_monitor.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/log_dirs/suspect_files.h"
+#include "engine/storage/file_names.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr Duration check_interval = Duration::from_ms(250);
+// A repair keeps the sound batches of a damaged segment, so it gets this long before the segment is fetched again.
+constexpr Duration repair_time = Duration::from_seconds(10);
+// A controller elects by the directories that it knew before the request.
+constexpr int restore_reports = 2;
+
+bool contains(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
+
+NodeId self_of(const HostedPartition& hosted) { return hosted.partition->identity().self; }
+
+std::string name_of(const HostedPartition& hosted) {
+  return partition_directory_name(hosted.assignment.topic, hosted.assignment.partition.index);
+}
+
+bool has_other_leader(const HostedPartition& hosted) {
+  return hosted.assignment.leader != no_node && hosted.assignment.leader != self_of(hosted);
+}
+
+// A replica that a reassignment is adding has nothing that this one lacks, and must not be elected in its place.
+bool has_peers(const HostedPartition& hosted) {
+  return std::ranges::any_of(hosted.assignment.replicas, [&hosted](NodeId node) {
+    return node != self_of(hosted) && !contains(hosted.assignment.adding, node);
+  });
+}
+
+// The metadata at a start may still show the ISR from before the loss.
+bool has_rejoined(const HostedPartition& hosted) {
+  const bool is_current = hosted.suspicion->has_left_isr || hosted.assignment.directory == metadata::lost_directory;
+  return is_current && has_other_leader(hosted) && contains(hosted.assignment.in_sync, self_of(hosted)) &&
+         hosted.partition->has_caught_up();
+}
+
+// An unclean election of a lost replica also resets its directory.
+bool is_elected_uncleanly(const HostedPartition& hosted) {
+  return hosted.suspicion->was_reported_lost && hosted.assignment.leader == self_of(hosted) &&
+         hosted.assignment.directory.is_zero();
+}
+
+}  // namespace
+
+SuspectMonitor::SuspectMonitor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Reopen reopen)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      partitions_(partitions),
+      reopen_(std::move(reopen)),
+      tasks_(reactor.ready()) {}
+
+void SuspectMonitor::on_opened(HostedPartition& hosted) {
+  const TopicPartition id = hosted.assignment.partition;
+  if (!hosted.is_suspect()) {
+    if (suspects_.contains(id)) note_sound(hosted);
+    return;
+  }
+  on_assigned(hosted);
+  restored_.erase(id);
+  if (!suspects_.insert(id).second) return;
+  logger_.error(
+      "{0} is suspect and will not lead: {1}. {2}estore it from a backup, or stop the broker and run: highwater "
+      "accept-loss -c CONFIG {0}",
+      name_of(hosted), hosted.suspicion->reason,
+      has_peers(hosted) ? "It gets the records from another replica. If none has them, r"
+                        : "It has no other replica. R");
+  if (!std::exchange(is_running_, true)) tasks_.spawn(run());
+}
+
+void SuspectMonitor::on_assigned(HostedPartition& hosted) {
+  if (!hosted.is_suspect() || hosted.partition == nullptr) return;
+  if (!contains(hosted.assignment.in_sync, self_of(hosted))) hosted.suspicion->has_left_isr = true;
+  if (hosted.assignment.directory == metadata::lost_directory) hosted.suspicion->was_reported_lost = true;
+}
+
+void SuspectMonitor::add_reports(std::vector<MisplacedLog>& reports) {
+  for (const TopicPartition& id : suspects_) {
+    const HostedPartition* hosted = partitions_.find(id);
+    if (hosted == nullptr || hosted->partition == nullptr || !hosted->is_suspect()) continue;
+    if (hosted->assignment.directory == metadata::lost_directory || !has_peers(*hosted)) continue;
+    if (hosted->is_online() && is_elected_uncleanly(*hosted)) continue;
+    reports.push_back({id, hosted->partition->identity().directory, true});
+  }
+  for (auto& [id, left] : restored_) {
+    --left;
+    const HostedPartition* hosted = partitions_.find(id);
+    if (hosted != nullptr && hosted->partition != nullptr)
+      reports.push_back({id, hosted->partition->identity().directory});
+  }
+  std::erase_if(restored_, [](const auto& restored) { return restored.second == 0; });
+}
+
+io::Task<void> SuspectMonitor::run() {
+  while (!suspects_.empty()) {
+    co_await reactor_.sleep_until(reactor_.now() + check_interval);
+    for (const TopicPartition& id : std::vector(suspects_.begin(), suspects_.end())) {
+      // Shutdown does not wait for new work.
+      if (partitions_.is_stopping() || partitions_.operations().is_awaited()) break;
+      HostedPartition* hosted = partitions_.find(id);
+      if (hosted == nullptr || (!hosted->is_suspect() && !hosted->is_opening())) {
+        suspects_.erase(id);
+      } else if (hosted->state == HostedPartition::State::failed) {
+        check_closed(*hosted);
+      } else if (hosted->is_online() && (has_rejoined(*hosted) || is_elected_uncleanly(*hosted))) {
+        co_await clear(*hosted);
+      }
+    }
+  }
+  is_running_ = false;
+}
+
+// Without a leader, the closed log may hold the only copy of its records, so it stays as it is.
+void SuspectMonitor::check_closed(HostedPartition& hosted) {
+  Suspicion& suspicion = *hosted.suspicion;
+  if (!suspicion.is_refused || !has_other_leader(hosted)) return suspicion.followed_since.reset();
+  if (!suspicion.followed_since.has_value()) suspicion.followed_since = reactor_.now();
+  const bool may_be_repaired = hosted.found.log.has_value() && hosted.found.log->damaged_segment.has_value();
+  if (may_be_repaired && reactor_.now() - *suspicion.followed_since < repair_time) return;
+  suspicion.followed_since.reset();
+  suspicion.must_discard = true;
+  reopen_(hosted.assignment.partition);
+}
+
+io::Task<void> SuspectMonitor::clear(HostedPartition& hosted) {
+  if (is_elected_uncleanly(hosted))
+    logger_.warn("{} leads after an unclean election, which accepts its loss", name_of(hosted));
+  hosted.users.begin();
+  Partition& partition = *hosted.partition;
+  const auto removed = co_await remove_suspect_marker(reactor_.files(), partition.identity().path);
+  if (!removed.has_value())
+    logger_.warn("Removing {} from {} failed: {}; the replica will be suspect again after a restart",
+                 suspect_marker_name, partition.identity().path, io::io_error_text(removed.error()));
+  hosted.suspicion.reset();
+  partition.is_suspect = false;
+  note_sound(hosted);
+  if (hosted.state == HostedPartition::State::open && !partitions_.is_stopping()) partition.assign(hosted.assignment);
+  hosted.users.end();
+}
+
+void SuspectMonitor::note_sound(const HostedPartition& hosted) {
+  logger_.info("{} is no longer suspect", name_of(hosted));
+  suspects_.erase(hosted.assignment.partition);
+  restored_[hosted.assignment.partition] = restore_reports;
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,169 @@
+#include "node/format/accept_loss_verb.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "engine/integrity/accepted_loss.h"
+#include "engine/log_dirs/suspect_files.h"
+#include "engine/storage/checkpoint_text.h"
+#include "engine/storage/file_names.h"
+#include "io/linux/linux_reactor.h"
+#include "node/config/load.h"
+#include "node/directory_locks.h"
+
+namespace highwater::node {
+namespace {
+
+constexpr Duration time_max = Duration::from_seconds(7 * 86'400);
+
+Failure broken(const std::string& path, io::IoError error) {
+  return {fmt::format("{}: {}", path, io::io_error_text(error))};
+}
+
+struct Log {
+  std::string root;
+  std::string name;
+  bool is_marked = false;
+};
+
+class AcceptLoss {
+ public:
+  AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots)
+      : reactor_(reactor), files_(reactor.files()), arguments_(arguments), roots_(std::move(roots)) {}
+
+  io::Task<void> run() {
+    Result<void> done = co_await find_logs();
+    for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
+    if (done.has_value() && logs_.empty()) fmt::print("No log is marked as suspect; nothing was changed.\n");
+    outcome = std::move(done);
+  }
+
+  std::optional<Result<void>> outcome;
+
+ private:
+  // Changes nothing unless all named logs are found.
+  io::Task<Result<void>> find_logs() {
+    const std::set<std::string> named(arguments_.partitions.begin(), arguments_.partitions.end());
+    for (const std::string& root : roots_) {
+      auto entries = co_await files_.list(root);
+      if (!entries.has_value() && entries.error() == io::IoError::not_found) continue;
+      if (!entries.has_value()) co_return std::unexpected(broken(root, entries.error()));
+      const auto locked = co_await locks_.take(files_, root);
+      if (!locked.has_value() && locked.error() == io::IoError::locked)
+        co_return failure(fmt::format("{} is in use; stop the broker first", root));
+      if (!locked.has_value()) co_return failure(DirectoryLocks::refusal(root, locked.error()));
+      for (const io::DirectoryEntry& entry : *entries) {
+        const auto name = engine::parse_partition_directory(entry.name);
+        if (!entry.is_directory || !name.has_value() || name->topic == "__cluster_metadata") continue;
+        if (!arguments_.all && !named.contains(entry.name)) continue;
+        std::string marker = engine::join_path(engine::join_path(root, entry.name), engine::suspect_marker_name);
+        const auto opened = co_await files_.open(std::move(marker), io::OpenMode::read);
+        if (opened.has_value() || named.contains(entry.name)) logs_.push_back({root, entry.name, opened.has_value()});
+      }
+    }
+    for (const std::string& name : named)
+      if (std::ranges::find(logs_, name, &Log::name) == logs_.end())
+        co_return failure(fmt::format(
+            "There is no partition folder {} in {}. Name it as TOPIC-PARTITION; if it is missing, start the broker "
+            "once, which creates it",
+            name, fmt::join(roots_, ", ")));
+    co_return Result<void>{};
+  }
+
+  // A broker ignores a checkpoint that cannot be read.
+  io::Task<engine::OffsetsByName> read_checkpoint(std::string path) {
+    const auto text = co_await files_.read_file(std::move(path), engine::checkpoint_bytes_max);
+    if (!text.has_value()) co_return engine::OffsetsByName{};
+    co_return engine::parse_offset_checkpoint(as_text(text->view())).value_or(engine::OffsetsByName{});
+  }
+
+  // Returns the highest offset that was checkpointed, at least `end`.
+  io::Task<Result<Offset>> lower_checkpoints(std::string root, engine::OffsetsByName::key_type key, Offset end) {
+    Offset highest = end;
+    for (const std::string_view name :
+         {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
+      const std::string path = engine::join_path(root, name);
+      engine::OffsetsByName offsets = co_await read_checkpoint(path);
+      const auto found = offsets.find(key);
+      if (found == offsets.end() || found->second <= end) continue;
+      highest = std::max(highest, std::exchange(found->second, end));
+      Slice text = Slice::copy_of(as_bytes(engine::offset_checkpoint_text(offsets)));
+      const auto written = co_await files_.replace_file(path, std::move(text));
+      if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
+    }
+    co_return highest;
+  }
+
+  io::Task<Result<void>> accept(Log log) {
+    const std::string folder = engine::join_path(log.root, log.name);
+    const auto name = engine::parse_partition_directory(log.name);
+    const std::pair key{name->topic, name->index};
+    const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
+    const engine::DamagedLog damaged{folder, compacted.contains(key)};
+    const auto loss = co_await engine::accept_loss(reactor_, damaged);
+    if (!loss.has_value()) co_return std::unexpected(loss.error());
+    for (const auto& range : loss->lost) {
+      const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
+                                                          : fmt::format("{} to {}", range.first, range.past - 1);
+      fmt::print("{}: offsets {} are lost; the former {} is now {}\n", log.name, offsets, range.segment, range.kept_as);
+    }
+    const auto former_end = co_await lower_checkpoints(log.root, key, loss->end);
+    if (!former_end.has_value()) co_return std::unexpected(former_end.error());
+    if (*former_end > loss->end)
+      fmt::print("{}: offsets {} to {} are lost; new records will reuse them\n", log.name, loss->end, *former_end - 1);
+    const bool has_changed = !loss->lost.empty() || *former_end > loss->end;
+    if (has_changed) {
+      // Recovery rebuilds what the indexes and snapshots say about the lost end.
+      const std::string marker = engine::join_path(log.root, engine::clean_shutdown_name);
+      auto removed = co_await files_.remove(marker);
+      if (removed.has_value()) removed = co_await files_.sync_directory(log.root);
+      if (!removed.has_value() && removed.error() != io::IoError::not_found)
+        co_return std::unexpected(broken(marker, removed.error()));
+    }
+    const auto cleared = co_await engine::remove_suspect_marker(files_, folder);
+    if (!cleared.has_value()) co_return std::unexpected(broken(folder, cleared.error()));
+    if (has_changed || log.is_marked) {
+      fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
+    } else {
+      fmt::print("{}: no loss was found; nothing was changed\n", log.name);
+    }
+    co_return Result<void>{};
+  }
+
+  io::Reactor& reactor_;
+  io::FileSystem& files_;
+  const AcceptLossArguments& arguments_;
+  std::vector<std::string> roots_;
+  DirectoryLocks locks_;
+  std::vector<Log> logs_;
+};
+
+ExitStatus refuse_with(std::string_view sentence) {
+  fmt::print(stderr, "{}\n", sentence);
+  return ExitStatus::error;
+}
+
+}  // namespace
+
+ExitStatus run_accept_loss(const AcceptLossArguments& arguments) {
+  if (arguments.partitions.empty() && !arguments.all)
+    return refuse_with("highwater accept-loss needs a partition, such as orders-0, or --all");
+  const auto loaded = load_config({{}, arguments.config, {}});
+  if (!loaded) return refuse_with(loaded.error().text);
+  auto reactor = io::make_linux_reactor({});
+  if (!reactor) return refuse_with(reactor.error().text);
+  AcceptLoss command(**reactor, arguments, loaded->settings.log_dirs);
+  io::TaskGroup tasks((*reactor)->ready());
+  tasks.spawn(command.run());
+  (*reactor)->run_until([&command] { return command.outcome.has_value(); }, time_max);
+  if (!command.outcome) return refuse_with("reading the logs took longer than a week");
+  return *command.outcome ? ExitStatus::clean : refuse_with(command.outcome->error().text);
+}
+
+}  // namespace highwater::node
