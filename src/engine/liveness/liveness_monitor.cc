@@ -36,6 +36,7 @@ io::Task<void> LivenessMonitor::run() {
     brokers_.tick();
     controller_.set_report({{deps_.node.node, broker_epoch_}, brokers_.silent()});
     if (fencer_.has_value()) {
+      fencer_->agreement().on_report({{deps_.node.node, broker_epoch_}, brokers_.silent()}, deps_.reactor.now());
       fencer_->tick();
     } else {
       controller_.tick();

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -42,6 +44,28 @@ class FenceEvent final : public ControllerEvent {
   io::Promise<FenceOutcome> done_;
 };
 
+class UnreachableEvent final : public ControllerEvent {
+ public:
+  // `affected` also has those that are reachable again. `done` tells whether the controller has decided.
+  UnreachableEvent(std::vector<NodeId> brokers, std::vector<NodeId> affected, io::Promise<bool> done)
+      : brokers_(std::move(brokers)), affected_(std::move(affected)), done_(std::move(done)) {}
+
+  bool is_long(const controller::Controller& controller) const override {
+    return std::ranges::any_of(affected_, [&](NodeId broker) { return controller.fencing_is_long(broker); });
+  }
+  Proposal decide(controller::Controller& controller, EventContext& context) override {
+    return {controller.set_unreachable(brokers_, context.moment.now), controller::Atomicity::divisible};
+  }
+  void reject(const controller::Refusal&) override { is_decided_ = false; }
+  void respond() override { done_.complete(is_decided_); }
+
+ private:
+  std::vector<NodeId> brokers_;
+  std::vector<NodeId> affected_;
+  bool is_decided_ = true;
+  io::Promise<bool> done_;
+};
+
 }  // namespace
 
 SilenceFencer::SilenceFencer(Deps deps, NodeId self, Duration floor)
@@ -56,6 +80,32 @@ void SilenceFencer::set_brokers(const metadata::MetadataImage& image) {
 void SilenceFencer::tick() {
   for (auto& verdict : agreement_.tick(deps_.reactor.now()))
     if (in_progress_.insert(verdict.broker.node).second) tasks_.spawn(fence(std::move(verdict)));
+  std::vector<NodeId> unreachable = agreement_.unreachable();
+  // Repeated, because new partitions and other elections may give such a broker leaderships again.
+  const bool is_due = unreachable != unreachable_ || (!unreachable.empty() && deps_.reactor.now() >= next_demotion_);
+  if (is_due && !std::exchange(is_demoting_, true)) tasks_.spawn(demote(std::move(unreachable)));
+}
+
+io::Task<void> SilenceFencer::demote(std::vector<NodeId> unreachable) {
+  std::vector<NodeId> affected;
+  std::ranges::set_union(unreachable, unreachable_, std::back_inserter(affected));
+  auto [promise, decided] = deps_.reactor.make_future<bool>();
+  deps_.events.submit(std::make_unique<UnreachableEvent>(unreachable, affected, std::move(promise)));
+  const bool is_decided = co_await std::move(decided);
+  is_demoting_ = false;
+  next_demotion_ = deps_.reactor.now() + floor_;
+  if (!is_decided) co_return;
+  for (const NodeId broker : affected) {
+    if (!std::ranges::binary_search(unreachable_, broker)) {
+      deps_.log.warn(
+          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships. "
+          "Check the network and the firewall in front of it",
+          broker);
+    } else if (!std::ranges::binary_search(unreachable, broker)) {
+      deps_.log.info("Broker {} is no longer taken for unreachable, and may lead again", broker);
+    }
+  }
+  unreachable_ = std::move(unreachable);
 }
 
 io::Task<void> SilenceFencer::fence(liveness::SilenceAgreement::Verdict verdict) {

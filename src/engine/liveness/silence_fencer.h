@@ -1,9 +1,10 @@
-// Collects the reports of brokers during one term of the active controller, and fences the brokers that
-// machines/liveness finds silent. Used on core 0.
+// Collects the reports of brokers during one term of the active controller, fences the brokers that
+// machines/liveness finds silent, and moves the leaderships of those that it finds unreachable. Used on core 0.
 #pragma once
 
 #include <cstdint>
 #include <set>
+#include <vector>
 
 #include "foundation/base/log.h"
 #include "io/reactor.h"
@@ -30,11 +31,15 @@ class SilenceFencer {
 
  private:
   io::Task<void> fence(liveness::SilenceAgreement::Verdict verdict);
+  io::Task<void> demote(std::vector<NodeId> unreachable);
 
   Deps deps_;
   Duration floor_;
   liveness::SilenceAgreement agreement_;
   std::set<NodeId> in_progress_;
+  std::vector<NodeId> unreachable_;  // as the controller knows them
+  bool is_demoting_ = false;
+  Instant next_demotion_;
   io::TaskGroup tasks_;  // last, so that the coroutines are destroyed before the members they use
 };
 

@@ -106,6 +106,12 @@ class Controller {
   // Returns nothing if that would cause an unclean election, which waits for the end of the session.
   std::optional<metadata::Records> fence_silent(NodeId broker, BrokerEpoch epoch);
   bool fencing_is_long(NodeId broker) const;
+  // In unreachable_brokers.cc. `brokers` replaces the list of those that run, but that no other broker can reach. Other
+  // in-sync replicas take their leaderships, except in `kept_topics` (ascending), and preferred elections
+  // pass them over. Call again while the list is not empty. The records are divisible.
+  metadata::Records set_unreachable(std::vector<NodeId> brokers, Instant now,
+                                    const std::vector<Uuid>& kept_topics = {});
+  bool is_unreachable(NodeId broker) const;
   // What is due by itself: fences one broker, or elects leaders. Call again while records come. They are divisible.
   metadata::Records tick(Instant now);
   bool tick_is_long(Instant now) const;  // for a turn of the loop (rule L1)
@@ -203,6 +209,7 @@ class Controller {
   DelegationTokens tokens_;
   Instant next_balance_ = Instant::never();
   Instant next_rescue_ = Instant::never();
+  std::vector<NodeId> unreachable_;
   std::map<NodeId, Offset> registration_offsets_;  // of the RegisterBrokerRecord, which may follow the broker epoch
 };
 

@@ -41,6 +41,9 @@ std::optional<Refusal> Controller::elect_leader(const metadata::TopicImage& topi
   if (partition == nullptr) {
     return Refusal{ErrorCode::unknown_topic_or_partition, fmt::format("No such partition as {}-{}", topic.name, index)};
   }
+  const NodeId first = partition->replicas.at(0);
+  if (rule == ElectionRule::preferred && partition->leader != first && is_unreachable(first))
+    return Refusal{ErrorCode::preferred_leader_not_available, no_preferred_leader};
   const bool preferred = rule == ElectionRule::preferred;
   const bool in_place = preferred ? partition->leader == partition->replicas.at(0) : partition->leader != no_node;
   if (in_place) return Refusal{ErrorCode::election_not_needed, not_needed};

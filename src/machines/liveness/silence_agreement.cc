@@ -8,8 +8,12 @@ namespace highwater::liveness {
 
 void SilenceAgreement::set_brokers(const std::vector<Registration>& registrations, Instant now) {
   std::map<NodeId, Broker> next;
+  own_broker_.reset();
   for (const auto& [id, fenced] : registrations) {
-    if (id.node == self_) continue;
+    if (id.node == self_) {
+      own_broker_ = Registration{id, fenced};
+      continue;
+    }
     Broker& broker = next[id.node];
     const auto known = brokers_.find(id.node);
     if (known != brokers_.end() && known->second.epoch == id.epoch) broker = std::move(known->second);
@@ -24,6 +28,10 @@ void SilenceAgreement::set_brokers(const std::vector<Registration>& registration
 }
 
 void SilenceAgreement::on_report(Report report, Instant now) {
+  if (report.sender.node == self_) {
+    own_report_ = std::move(report);
+    return;
+  }
   const auto found = brokers_.find(report.sender.node);
   if (found == brokers_.end() || found->second.epoch != report.sender.epoch) return;
   found->second.has_reported = true;
@@ -36,8 +44,19 @@ bool SilenceAgreement::is_silent(NodeId id) const {
   return found != brokers_.end() && !found->second.fenced && detector_.state(id) == PeerState::silent;
 }
 
+void SilenceAgreement::find_unreachable(Instant now) {
+  std::vector<UnreachableBrokers::Reporter> reporters;
+  if (own_broker_.has_value() && !own_broker_->fenced && own_broker_->broker == own_report_.sender)
+    reporters.push_back({own_report_.sender, own_report_.silent});
+  for (const auto& [id, broker] : brokers_)
+    if (!broker.fenced && broker.has_reported && detector_.state(id) == PeerState::responsive)
+      reporters.push_back({{id, broker.epoch}, broker.suspects});
+  unreachable_.tick(reporters, now);
+}
+
 std::vector<SilenceAgreement::Verdict> SilenceAgreement::tick(Instant now) {
   detector_.tick(now);
+  find_unreachable(now);
   std::size_t reporting = 0;
   std::size_t stopped_reporting = 0;
   std::map<NodeId, std::vector<NodeId>> witnesses;  // by suspect

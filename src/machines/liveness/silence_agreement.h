@@ -14,6 +14,7 @@
 
 #include "machines/liveness/failure_detector.h"
 #include "machines/liveness/report.h"
+#include "machines/liveness/unreachable_brokers.h"
 
 namespace highwater::liveness {
 
@@ -29,8 +30,9 @@ class SilenceAgreement {
     std::vector<NodeId> witnesses;  // ascending; without the controller
   };
 
-  // The broker in the controller's own process, if any, has the id `self`. It is neither fenced nor a witness.
-  SilenceAgreement(NodeId self, Duration floor) : self_(self), detector_(floor) {}
+  // The broker in the controller's own process, if any, has the id `self`. It is not fenced, and is no witness for
+  // fencing.
+  SilenceAgreement(NodeId self, Duration floor) : self_(self), detector_(floor), unreachable_(floor) {}
 
   // All registered brokers.
   void set_brokers(const std::vector<Registration>& registrations, Instant now);
@@ -40,6 +42,8 @@ class SilenceAgreement {
   void presume_silent(NodeId broker, Instant now) { detector_.presume_silent(broker, now); }
   // Call every FailureDetector::tick_interval. A verdict is repeated until the broker is fenced or heard.
   std::vector<Verdict> tick(Instant now);
+  // The brokers that report, although their peers find them silent.
+  std::vector<NodeId> unreachable() const { return unreachable_.all(); }
 
  private:
   struct Broker {
@@ -49,10 +53,14 @@ class SilenceAgreement {
     std::vector<BrokerId> suspects;
   };
   bool is_silent(NodeId id) const;
+  void find_unreachable(Instant now);
 
   NodeId self_;
   FailureDetector detector_;
   std::map<NodeId, Broker> brokers_;
+  std::optional<Registration> own_broker_;
+  Report own_report_;
+  UnreachableBrokers unreachable_;
 };
 
 }  // namespace highwater::liveness

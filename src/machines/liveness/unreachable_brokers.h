@@ -1,0 +1,40 @@
+// Decides on the active controller which brokers still run, but cannot be reached by the others. A broker is
+// unreachable when all other reporting brokers, at least two, have found it silent for `floor`. It is reachable again
+// when fewer than half of them have done so for five times as long. Pure. See docs/decisions/0012.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "foundation/base/time.h"
+#include "machines/liveness/report.h"
+
+namespace highwater::liveness {
+
+class UnreachableBrokers {
+ public:
+  // An unfenced broker whose report is current.
+  struct Reporter {
+    BrokerId broker;
+    std::span<const BrokerId> suspects;
+  };
+
+  explicit UnreachableBrokers(Duration floor) : floor_(floor) {}
+
+  void tick(const std::vector<Reporter>& reporters, Instant now);
+  // Ascending.
+  std::vector<NodeId> all() const;
+
+ private:
+  struct Suspect {
+    bool is_unreachable = false;
+    std::optional<Instant> contradicted_since;  // the reports have said otherwise than `is_unreachable`
+  };
+
+  Duration floor_;
+  std::map<NodeId, Suspect> suspects_;
+};
+
+}  // namespace highwater::liveness
