@@ -49,7 +49,7 @@ highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sas
 highwater_room(engine/routing DEPS foundation/base io)
 highwater_room(engine/storage DEPS foundation/base foundation/compress foundation/crypto protocol/records machines/configs machines/log io
   TEST_DEPS io/sim io/linux)
-highwater_room(engine/metadata_log DEPS foundation/base foundation/wire protocol/api protocol/messages protocol/records
+highwater_room(engine/metadata_log DEPS foundation/base foundation/crypto foundation/wire protocol/api protocol/messages protocol/records
   machines/configs machines/log machines/metadata machines/raft io engine/routing engine/storage
   TEST_DEPS machines/controller io/linux)
 highwater_room(engine/raft DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata machines/raft

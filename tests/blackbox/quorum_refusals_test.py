@@ -63,18 +63,6 @@ class Refusals(NodeTest):
         with Connection(quorum.running()[0].port) as client:
             self.assertEqual(client.create_topic(topic, 1), 0)
 
-    def test_a_quorum_state_that_is_nonsense(self) -> None:
-        quorum = self.quorum(dynamic=False)
-        quorum.start()
-        quorum.kill(3)
-        state = os.path.join(quorum.members[3].metadata, "quorum-state")
-        whole = text_of(state)
-        overwrite(state, whole[: len(whole) // 2])
-        self.refused_start(quorum, 3, state, "damaged")
-        self.goes_on(quorum, "without")
-        overwrite(state, whole)
-        quorum.start([3])
-
     def test_a_directory_id_that_was_changed(self) -> None:
         quorum = self.quorum(dynamic=True)
         quorum.start()

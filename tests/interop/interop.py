@@ -38,6 +38,7 @@ import mixed_authorization  # noqa: E402
 import mixed_brokers  # noqa: E402
 import mixed_quorum  # noqa: E402
 import mixed_repair  # noqa: E402
+import mixed_voter_repair  # noqa: E402
 import old_broker as old_brokers  # noqa: E402
 import raised_quorum  # noqa: E402
 import rolling_takeover  # noqa: E402
@@ -338,6 +339,7 @@ def run_alone(arguments, apache, folder):
         ("node by node, secured", lambda own, log: rolling_takeover.run(arguments.binary, apache, own, 1, log, secure=True)),
         ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
         ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
+        ("mixed voter repair", lambda own, _: mixed_voter_repair.run(arguments.binary, apache, own)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
         ("a frozen broker of Apache", lambda own, log: silent_apache.run(arguments.binary, apache, own)),
         ("killed amid large writes", lambda own, _: killed_writer.run(arguments.binary, apache, own)),

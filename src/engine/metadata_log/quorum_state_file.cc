@@ -51,7 +51,7 @@ Result<raft::ElectionState> parse_quorum_state(std::string_view text) {
   const auto leader = number_at<NodeId>(json, "leaderId");
   const auto epoch = number_at<Epoch>(json, "leaderEpoch");
   const auto voted = number_at<NodeId>(json, "votedId");
-  if (!leader.has_value() || !epoch.has_value() || !voted.has_value() || *epoch < 0) {
+  if (!leader.has_value() || !epoch.has_value() || !voted.has_value() || *epoch < 0 || *leader < no_node) {
     return failure("leaderId, leaderEpoch or votedId is missing");
   }
   raft::ElectionState state{*epoch, *leader, std::nullopt};

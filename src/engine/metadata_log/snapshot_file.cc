@@ -14,7 +14,7 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::string_view suffix = ".checkpoint";
+constexpr std::string_view checkpoint_suffix = ".checkpoint";
 constexpr std::size_t offset_digits = 20;
 constexpr std::size_t epoch_digits = 10;
 // A string of a record has at most 32 KiB.
@@ -29,12 +29,12 @@ std::optional<Number> number_of(std::string_view digits) {
 }  // namespace
 
 std::string snapshot_file_name(const SnapshotId& id) {
-  return fmt::format("{:020}-{:010}{}", id.end_offset, id.epoch, suffix);
+  return fmt::format("{:020}-{:010}{}", id.end_offset, id.epoch, checkpoint_suffix);
 }
 
 std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name) {
-  if (name.size() != offset_digits + 1 + epoch_digits + suffix.size() || !name.ends_with(suffix) ||
-      name[offset_digits] != '-') {
+  if (name.size() != offset_digits + 1 + epoch_digits + checkpoint_suffix.size() ||
+      !name.ends_with(checkpoint_suffix) || name[offset_digits] != '-') {
     return std::nullopt;
   }
   const auto offset = number_of<Offset>(name.substr(0, offset_digits));
@@ -46,7 +46,7 @@ std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name) {
 bool is_snapshot_leftover(std::string_view name) {
   constexpr std::size_t id_size = offset_digits + 1 + epoch_digits;
   if (!name.ends_with(".checkpoint.part") && !name.ends_with(".checkpoint.deleted")) return false;
-  const std::string id = std::string(name.substr(0, id_size)) + std::string(suffix);
+  const std::string id = std::string(name.substr(0, id_size)) + std::string(checkpoint_suffix);
   return parse_snapshot_file_name(id).has_value();
 }
 

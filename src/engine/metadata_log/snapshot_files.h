@@ -31,6 +31,11 @@ class SnapshotFiles {
 
   // Scans the directory without changing it. A missing directory counts as empty.
   io::Task<Result<void>> open();
+  // The directory was moved away with all its files.
+  void clear() {
+    all_.clear();
+    leftovers_.clear();
+  }
   // Removes `.part` and `.deleted` files, and snapshots that end below the log start.
   io::Task<void> remove_leftovers(Offset log_start);
 

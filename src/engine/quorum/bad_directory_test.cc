@@ -137,6 +137,26 @@ TEST_CASE("a quorum-state that is nonsense, empty or missing is made anew above 
   CHECK(content_of(lab, "quorum-state").starts_with(fmt::format(R"({{"leaderId":1,"leaderEpoch":{})", ++epoch)));
 }
 
+TEST_CASE("a single voter whose log was cut short or removed refuses to start, until its checkpoints are removed") {
+  Lab lab(7);
+  lab.live(short_life);
+  const std::string older = content_of(lab, log_name);
+  const auto acknowledged = lab.witness.acknowledged;
+  lab.live(short_life);
+  const Offset end = end_of(content_of(lab, log_name)).base_offset;
+  REQUIRE(lab.machine.disk().remove(lab::in_log("recovery-point-offset-checkpoint")).has_value());
+  for (const std::string& content : {std::string(), older}) {
+    put(lab, log_name, content);
+    const std::string text = refusal(lab, log_name);
+    CHECK(holds(text, fmt::format("{} ends at offset {}", log_name, end_of(content).base_offset)));
+    CHECK(holds(text, fmt::format("below {}", end)));
+  }
+  REQUIRE(lab.machine.disk().remove("/data/highwater-voter-checkpoint").has_value());
+  lab.witness.failure.clear();
+  lab.witness.acknowledged = acknowledged;
+  lab.live(short_life);
+}
+
 TEST_CASE("damaged files beside the metadata log are made anew") {
   Lab lab(6);
   lab.live(short_life);

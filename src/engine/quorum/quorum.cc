@@ -10,6 +10,7 @@
 #include "engine/membership/controller_registration.h"
 #include "engine/membership/controller_router.h"
 #include "engine/quorum/quorum_metrics.h"
+#include "engine/raft/disk_monitor.h"
 #include "engine/raft/raft_recovery.h"
 #include "engine/raft/raft_service.h"
 #include "engine/raft/replication_loop.h"
@@ -86,6 +87,7 @@ struct Quorum::Impl {
   ControllerRouter router;
   ControllerRegistration registration;
   std::optional<LivenessMonitor> liveness;
+  std::optional<DiskMonitor> disk_monitor;
 };
 
 Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger)
@@ -94,13 +96,13 @@ Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, Quo
       options(to_raft_options(config)),
       liveness_options(std::move(config.liveness)),
       status([this] { on_failure(); }),
-      metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms},
+      metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms, config.is_controller},
                    {.on_rolled_back = [this](Offset end) { replication.on_rolled_back(end); },
                     .on_failed = [this](std::string reason) { status.fail(std::move(reason)); }},
                    log),
       images(cores, std::move(publishers)),
       link(reactor, std::move(config.controllers), log),
-      driver({reactor, options, status, link, log}, metadata_log.quorum_state_path(), [this] { leader.step_down(); }),
+      driver({reactor, options, status, metadata_log, link, log}, [this] { leader.step_down(); }),
       replayer(options, status, metadata_log, driver),
       snapshots({reactor, status, metadata_log, images, driver, log}, config.snapshots),
       leader({reactor, status, metadata_log, images, driver, replayer, snapshots, log}),
@@ -127,6 +129,7 @@ io::Task<Result<void>> Quorum::Impl::start() {
   const bool is_only_voter = driver.raft().is_only_voter();
   auto caught_up = replication.start();
   if (options.is_controller) driver.start_timer();
+  disk_monitor.emplace(DiskMonitor::Deps{reactor, options, metadata_log, driver, follower, log});
   if (liveness_options.floor > Duration{}) {
     liveness.emplace(
         LivenessMonitor::Deps{reactor, options, images, link, driver, events, active_controller.broker_connections(),
@@ -152,8 +155,10 @@ void Quorum::Impl::give_up() {
 
 io::Task<void> Quorum::Impl::stop() {
   liveness.reset();
+  disk_monitor.reset();
   if (driver.leads() && !driver.leads_alone() && status.running()) co_await driver.resign();
   status.begin_stop();
+  metadata_log.begin_stop();
   leader.stop();
   voters.stop();
   metadata_log.snapshots().give_up();

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "engine/metadata_log/damage_check.h"
 #include "engine/metadata_log/feature_check.h"
 
 namespace highwater::engine {
@@ -25,6 +26,13 @@ void LogReplayer::reset(metadata::ImageHandle image) {
 }
 
 io::Task<Result<void>> LogReplayer::replay_up_to(Offset upper) {
+  is_replaying_ = true;
+  auto replayed = co_await read_and_apply(upper);
+  is_replaying_ = false;
+  co_return replayed;
+}
+
+io::Task<Result<void>> LogReplayer::read_and_apply(Offset upper) {
   while (position_ < upper) {
     ReadLimits limits;
     limits.from = position_;
@@ -32,22 +40,43 @@ io::Task<Result<void>> LogReplayer::replay_up_to(Offset upper) {
     limits.max_bytes = apply_bytes;
     limits.first = ReadLimits::FirstBatch::whole;
     auto read = co_await metadata_log_.store().read(limits);
-    if (!read.has_value() || read->next_offset <= limits.from)
-      co_return failure(fmt::format("{} cannot be read at offset {}", metadata_log_.directory(), limits.from));
+    if (!read.has_value() || read->next_offset <= limits.from) {
+      const std::string why = fmt::format("{} cannot be read at offset {}", metadata_log_.directory(), limits.from);
+      metadata_log_.note_fault(why);
+      co_return failure(why);
+    }
     for (const Slice& slice : read->slices) {
-      std::vector<raft::VotersFound> voters;
-      auto replayed = apply(slice.view(), voters);
-      // A controller has already reported them when it appended the batch.
-      if (!options_.is_controller)
-        for (raft::VotersFound& found : voters) driver_.raft().on_voters(std::move(found));
-      if (!replayed.has_value()) {
-        status_.fail(fmt::format("{} cannot be applied: {}", metadata_log_.directory(), replayed.error().text));
-        co_return replayed;
-      }
+      auto replayed = apply_or_fail(slice.view());
+      if (!replayed.has_value()) co_return replayed;
     }
     position_ = read->next_offset;
   }
   co_return Result<void>{};
+}
+
+Result<void> LogReplayer::apply_fetched(ByteView batches, Offset upper) {
+  raft::LogEnd end{position_, loader_->tail_end().epoch};
+  records::BatchScanner scanner(batches);
+  while (const auto batch = scanner.next()) {
+    if (batch->first_field() != position_) return failure("a fetched batch does not continue the log");
+    auto step = check_batches(batch->bytes, end);
+    if (!step.has_value() || end.offset > upper) return step;
+    step = apply_or_fail(batch->bytes);
+    if (!step.has_value()) return step;
+    position_ = end.offset;
+  }
+  return {};
+}
+
+Result<void> LogReplayer::apply_or_fail(ByteView batches) {
+  std::vector<raft::VotersFound> voters;
+  auto applied = apply(batches, voters);
+  // A controller reports them when it appends the batch.
+  if (!options_.is_controller)
+    for (raft::VotersFound& found : voters) driver_.raft().on_voters(std::move(found));
+  if (!applied.has_value())
+    status_.fail(fmt::format("{} cannot be applied: {}", metadata_log_.directory(), applied.error().text));
+  return applied;
 }
 
 Result<void> LogReplayer::apply(ByteView batches, std::vector<raft::VotersFound>& voters) {

@@ -27,6 +27,9 @@ class LogReplayer {
   void seek(Offset position) { position_ = position; }
   // A record that cannot be applied also fails the quorum.
   io::Task<Result<void>> replay_up_to(Offset upper);
+  bool is_replaying() const { return is_replaying_; }
+  // Applies fetched batches that begin at position() and are not in the log, as far as they lie below `upper`.
+  Result<void> apply_fetched(ByteView batches, Offset upper);
   // Applies whole batches and appends their voter changes to `voters`. Does not move position().
   Result<void> apply(ByteView batches, std::vector<raft::VotersFound>& voters);
 
@@ -34,12 +37,16 @@ class LogReplayer {
   Result<void> check_features() const;
 
  private:
+  io::Task<Result<void>> read_and_apply(Offset upper);
+  Result<void> apply_or_fail(ByteView batches);
+
   const RaftOptions& options_;
   QuorumStatus& status_;
   MetadataLog& metadata_log_;
   RaftDriver& driver_;
   std::shared_ptr<metadata::MetadataLoader> loader_;
   Offset position_ = 0;
+  bool is_replaying_ = false;
 };
 
 }  // namespace highwater::engine

@@ -44,17 +44,18 @@ std::string describe_election(const raft::ElectionState& state) {
 
 }  // namespace
 
-RaftDriver::RaftDriver(Deps deps, std::string quorum_state_path, std::function<void()> on_not_leading)
+RaftDriver::RaftDriver(Deps deps, std::function<void()> on_not_leading)
     : reactor_(deps.reactor),
       options_(deps.options),
       status_(deps.status),
+      metadata_log_(deps.metadata_log),
       link_(deps.link),
       log_(std::move(deps.log)),
-      quorum_state_path_(std::move(quorum_state_path)),
       on_not_leading_(std::move(on_not_leading)),
       peers_(reactor_, link_.channel_options()),
       timer_(reactor_),
       role_changed_(reactor_),
+      output_processed_(reactor_),
       output_task_(reactor_.ready()),
       cancellable_(std::in_place, reactor_.ready()) {}
 
@@ -65,9 +66,8 @@ void RaftDriver::start_timer() {
 io::Task<void> RaftDriver::resign() {
   raft_->resign(reactor_.now());
   advance();
-  auto persisted = wait_persisted();
-  co_await std::move(persisted);
   const Instant deadline = reactor_.now() + Duration::from_seconds(1);
+  while (processing_output_ && reactor_.now() < deadline) co_await output_processed_.wait(deadline);
   while (end_epochs_in_flight_ > 0 && reactor_.now() < deadline) co_await role_changed_.wait(deadline);
 }
 
@@ -109,11 +109,15 @@ void RaftDriver::lose_leader(raft::Raft::Loss loss) {
   advance();
 }
 
-io::Future<io::Done> RaftDriver::wait_persisted() {
-  if (!processing_output_) return io::Future<io::Done>::ready({});
-  auto [promise, future] = reactor_.make_future<io::Done>();
-  persist_waiters_.push_back(std::move(promise));
-  return std::move(future);
+io::Task<void> RaftDriver::wait_persisted() {
+  while (processing_output_) co_await output_processed_.wait(reactor_.now() + longest_sleep);
+}
+
+// Does not wait for an unusable disk: the next request on the connection may be the one that names the new leader.
+io::Task<bool> RaftDriver::may_respond() {
+  while (processing_output_ && status_.running() && (raft_->is_disk_usable() || !persisting_))
+    co_await output_processed_.wait(reactor_.now() + retry_interval);
+  co_return !processing_output_ && status_.running();
 }
 
 io::Task<void> RaftDriver::process_output() {
@@ -125,6 +129,7 @@ io::Task<void> RaftDriver::process_output() {
       auto persisted = co_await persist_election(state);
       // A broker never votes, so it can do without the file.
       if (!persisted.has_value() && options_.is_controller) {
+        if (!status_.running()) break;
         status_.fail(persisted.error().text);
         break;
       }
@@ -149,19 +154,20 @@ io::Task<void> RaftDriver::process_output() {
     if (is_done) break;
   }
   processing_output_ = false;
-  for (auto& waiter : std::exchange(persist_waiters_, {})) waiter.complete({});
+  output_processed_.notify();
   update_timer();
 }
 
 io::Task<void> RaftDriver::run_timer() {
   while (status_.running()) {
     const Instant now = reactor_.now();
-    if (now >= raft_->next_deadline() && !timer_suspended_) {
+    const bool is_suspended = timer_suspended_ || persisting_;
+    if (now >= raft_->next_deadline() && !is_suspended) {
       raft_->tick(now);
       advance();
       continue;
     }
-    const Instant due = timer_suspended_ ? now + retry_interval : raft_->next_deadline();
+    const Instant due = is_suspended ? now + retry_interval : raft_->next_deadline();
     timer_deadline_ = std::min(due, now + longest_sleep);
     co_await timer_.wait(timer_deadline_);
   }
@@ -170,10 +176,15 @@ io::Task<void> RaftDriver::run_timer() {
 io::Task<Result<void>> RaftDriver::persist_election(raft::ElectionState state) {
   std::vector<NodeId> voters;
   for (const auto& voter : raft_->voters()) voters.push_back(voter.key.id);
-  const std::string text = print_quorum_state(state, raft_->kraft_version(), voters);
-  auto written = co_await reactor_.files().replace_file(quorum_state_path_, Slice::copy_of(as_bytes(text)));
-  if (written.has_value()) co_return Result<void>{};
-  co_return failure(fmt::format("{} cannot be written ({})", quorum_state_path_, io::io_error_text(written.error())));
+  std::string text = print_quorum_state(state, raft_->kraft_version(), voters);
+  const Instant started = reactor_.now();
+  persisting_ = true;
+  auto saved = co_await metadata_log_.save_election(state, std::move(text));
+  persisting_ = false;
+  last_persist_time_ = reactor_.now() - started;
+  // The peer whose turn it is next may take as long for the same write.
+  raft_->allow_for_disk(last_persist_time_ * 2);
+  co_return saved;
 }
 
 std::optional<io::Address> RaftDriver::address_of(NodeId node) const {
@@ -297,10 +308,9 @@ io::Task<void> RaftDriver::send_end_epoch(raft::EndAsk ask) {
 io::Task<raft::VoteAnswer> RaftDriver::vote(raft::VoteAsk ask) {
   const raft::VoteAnswer answer = raft_->on_vote(ask, reactor_.now());
   advance();
-  auto persisted = wait_persisted();
-  co_await std::move(persisted);
+  const bool is_persisted = co_await may_respond();
   // A vote that is not on disk must not count: after a restart this node could vote again in the same epoch.
-  if (status_.failed()) co_return raft::VoteAnswer{{.error = ErrorCode::broker_not_available}, false};
+  if (!is_persisted) co_return raft::VoteAnswer{{.error = ErrorCode::broker_not_available}, false};
   co_return answer;
 }
 
@@ -312,18 +322,16 @@ io::Task<raft::Answer> RaftDriver::begin_epoch(raft::BeginAsk ask, std::optional
     role_changed_.notify();
   }
   advance();
-  auto persisted = wait_persisted();
-  co_await std::move(persisted);
-  if (status_.failed()) co_return raft::Answer{.error = ErrorCode::broker_not_available};
+  const bool is_persisted = co_await may_respond();
+  if (!is_persisted) co_return raft::Answer{.error = ErrorCode::broker_not_available};
   co_return answer;
 }
 
 io::Task<raft::Answer> RaftDriver::end_epoch(raft::EndAsk ask) {
   const raft::Answer answer = raft_->on_end(ask, reactor_.now());
   advance();
-  auto persisted = wait_persisted();
-  co_await std::move(persisted);
-  if (status_.failed()) co_return raft::Answer{.error = ErrorCode::broker_not_available};
+  const bool is_persisted = co_await may_respond();
+  if (!is_persisted) co_return raft::Answer{.error = ErrorCode::broker_not_available};
   co_return answer;
 }
 

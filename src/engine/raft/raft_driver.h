@@ -19,17 +19,20 @@
 
 namespace highwater::engine {
 
+class MetadataLog;
+
 class RaftDriver {
  public:
   struct Deps {
     io::Reactor& reactor;
     const RaftOptions& options;
     QuorumStatus& status;
+    MetadataLog& metadata_log;
     ControllerLink& link;
     Logger log;
   };
   // advance() calls `on_not_leading` before anything else whenever the state machine is not the leader.
-  RaftDriver(Deps deps, std::string quorum_state_path, std::function<void()> on_not_leading);
+  RaftDriver(Deps deps, std::function<void()> on_not_leading);
 
   void initialize(raft::Raft recovered) { raft_.emplace(std::move(recovered)); }
   bool initialized() const { return raft_.has_value(); }
@@ -39,7 +42,9 @@ class RaftDriver {
   // Cancels the timer and all requests to voters.
   void stop();
   // Completes when the election state is on disk, or the write has failed.
-  io::Future<io::Done> wait_persisted();
+  io::Task<void> wait_persisted();
+  // How long the last write of the election state took.
+  Duration last_persist_time() const { return last_persist_time_; }
 
   // Requires initialized(). Call advance() after any input that can change the role or produce output.
   raft::Raft& raft() { return *raft_; }
@@ -47,9 +52,12 @@ class RaftDriver {
   void advance();
   // Wakes the timer if the state machine's next deadline has become earlier.
   void update_timer();
-  // No election may start while the log is being truncated or replaced.
+  // No election may start while the log is being flushed, truncated or replaced.
   void suspend_timer() { timer_suspended_ = true; }
-  void resume_timer() { timer_suspended_ = false; }
+  void resume_timer() {
+    timer_suspended_ = false;
+    update_timer();
+  }
 
   // These four may be called before initialize().
   bool leads() const { return initialized() && raft_->leads(); }
@@ -86,6 +94,7 @@ class RaftDriver {
   io::Task<void> process_output();
   io::Task<void> run_timer();
   io::Task<Result<void>> persist_election(raft::ElectionState state);
+  io::Task<bool> may_respond();
   io::Task<void> send_vote(raft::VoteAsk ask);
   io::Task<void> send_begin_epoch(raft::BeginAsk ask);
   io::Task<void> send_end_epoch(raft::EndAsk ask);
@@ -93,9 +102,9 @@ class RaftDriver {
   io::Reactor& reactor_;
   const RaftOptions& options_;
   QuorumStatus& status_;
+  MetadataLog& metadata_log_;
   ControllerLink& link_;
   Logger log_;
-  std::string quorum_state_path_;
   std::function<void()> on_not_leading_;
 
   std::optional<raft::Raft> raft_;
@@ -106,7 +115,9 @@ class RaftDriver {
   Notifier role_changed_;
   raft::Raft::Role notified_role_ = raft::Raft::Role::unattached;
   bool processing_output_ = false;
-  std::vector<io::Promise<io::Done>> persist_waiters_;
+  Notifier output_processed_;
+  bool persisting_ = false;
+  Duration last_persist_time_;
   int end_epochs_in_flight_ = 0;
   std::optional<raft::EpochStart> won_epoch_;
   std::optional<NodeId> disconnected_leader_;

@@ -20,6 +20,8 @@ constexpr std::int32_t fetch_wait_ms = 500;  // as in Kafka
 constexpr Duration longest_backoff = Duration::from_ms(250);
 // A connection attempt that fails faster than this was refused, so the process is gone.
 constexpr Duration refusal_time = Duration::from_ms(500);
+constexpr Duration unrepaired_warning_delay = Duration::from_seconds(10);
+constexpr Duration unrepaired_warning_interval = Duration::from_seconds(60);
 
 std::optional<io::Address> endpoint_of(const messages::FetchResponse& response, NodeId node) {
   for (const auto& endpoint : response.node_endpoints)
@@ -47,7 +49,8 @@ RaftFollower::RaftFollower(Deps deps, std::function<void()> on_applied)
       log_(std::move(deps.log)),
       on_applied_(std::move(on_applied)),
       downloader_(reactor_.files(), options_, status_, metadata_log_.snapshots(), link_, driver_),
-      announcer_(reactor_, options_, driver_, log_) {}
+      announcer_(reactor_, options_, driver_, log_),
+      checkpoint_task_(reactor_.ready()) {}
 
 void RaftFollower::start() {
   // A leader that steps down returns to the published image, which must therefore include the snapshot.
@@ -56,27 +59,42 @@ void RaftFollower::start() {
     if (publication.has_value()) images_.publish(*publication);
   }
   next_checkpoint_ = reactor_.now() + recovery_point_interval;
+  unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_delay;
 }
 
 io::Task<void> RaftFollower::poll() {
   const bool succeeded = co_await fetch_once();
   if (!status_.running()) co_return;
-  if (succeeded) {
+  // On a full disk, whatever is fetched is dropped again.
+  if (!driver_.raft().is_disk_usable()) {
+    co_await reactor_.sleep_until(reactor_.now() + longest_backoff);
+  } else if (succeeded) {
     backoff_ = Duration{};
     announcer_.announce_if_due();
   } else {
+    warn_if_unrepaired();
     backoff_ = std::clamp(backoff_ + backoff_, Duration::from_ms(20), longest_backoff);
     co_await driver_.role_changed().wait(reactor_.now() + backoff_);
   }
   const Offset durable = std::min(metadata_log_.store().durable_end(), driver_.raft().committed());
-  if (reactor_.now() >= next_checkpoint_ && durable > metadata_log_.recovery_point()) {
-    co_await metadata_log_.write_recovery_point(durable);
+  if (reactor_.now() >= next_checkpoint_ && durable > metadata_log_.recovery_point() && checkpoint_task_.size() == 0) {
+    checkpoint_task_.spawn(metadata_log_.write_recovery_point(durable));
     next_checkpoint_ = reactor_.now() + recovery_point_interval;
   }
 }
 
-messages::FetchRequest RaftFollower::make_request() const {
-  const raft::FetchAsk ask = driver_.raft().next_fetch();
+void RaftFollower::warn_if_unrepaired() {
+  const std::optional<raft::LogEnd>& lost = driver_.raft().lost();
+  if (!lost.has_value() || reactor_.now() < unrepaired_warning_due_) return;
+  unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_interval;
+  log_.error(
+      "{} was damaged and lacks the offsets from {} {}, and no leader is there to copy them from. Start the other "
+      "controllers. If none has a sound log, see \"Accepting a loss\" in docs/formats/metadata-log.md",
+      metadata_log_.directory(), metadata_log_.next_offset(),
+      *lost == raft::unknown_log_end ? std::string("on") : fmt::format("to {}", lost->offset - 1));
+}
+
+messages::FetchRequest RaftFollower::make_request(const raft::FetchAsk& ask) const {
   messages::FetchRequest request;
   request.cluster_id = wire::Text(options_.cluster_id);
   request.replica_state.replica_id = options_.node;
@@ -95,12 +113,66 @@ messages::FetchRequest RaftFollower::make_request() const {
   return request;
 }
 
+// The next fetch acknowledges the whole log as durable. An observing controller may become a voter at any time.
+io::Task<bool> RaftFollower::make_durable() {
+  const raft::LogEnd end = metadata_log_.end();
+  if (metadata_log_.store().durable_end() < end.offset) {
+    auto flushed = co_await metadata_log_.flush();
+    if (!flushed.has_value()) co_return false;
+  }
+  const bool was_lost = driver_.raft().lost().has_value();
+  driver_.raft().on_copied(leader_high_watermark_);
+  auto saved = co_await metadata_log_.save_log_end(end, driver_.raft());
+  if (saved.has_value() && was_lost && !driver_.raft().lost().has_value())
+    log_.info("The metadata log is repaired up to offset {}; this node takes part in elections again", end.offset);
+  co_return saved.has_value();
+}
+
+io::Task<void> RaftFollower::follow_in_memory() {
+  while (status_.running() && !driver_.raft().is_disk_usable()) {
+    const bool advanced = co_await fetch_into_memory();
+    if (!advanced) co_await reactor_.sleep_until(reactor_.now() + longest_backoff);
+  }
+}
+
+// The Raft state machine is left out: what it takes for committed must be true of the log on disk.
+io::Task<bool> RaftFollower::fetch_into_memory() {
+  const auto may_apply = [this] {
+    return status_.running() && !status_.catching_up() && !driver_.leads() && !replayer_.is_replaying();
+  };
+  const std::optional<KnownController> leader = link_.leader();
+  if (!leader.has_value() || !may_apply()) co_return false;
+  auto channel = co_await driver_.peers().channel(leader->address);
+  if (!channel.has_value() || !may_apply()) co_return false;
+  const Offset position = replayer_.position();
+  const Epoch last_epoch = std::max<Epoch>(replayer_.loader().tail_end().epoch, 0);
+  messages::FetchRequest request = make_request({driver_.raft().epoch(), {position, last_epoch}, position});
+  request.replica_state.replica_id = no_node;
+  const link::CallOptions call_options;
+  auto response = co_await link_.raft_call<messages::FetchResponse>(*channel, std::move(request), call_options);
+  if (!response.has_value() || !may_apply() || replayer_.position() != position) co_return false;
+  const auto* part = metadata_part(response->value);
+  if (part == nullptr || part->error_code != 0 || !part->records.has_value()) co_return false;
+  auto applied = replayer_.apply_fetched(part->records->view(), part->high_watermark);
+  if (applied.has_value()) applied = publish();
+  if (!applied.has_value()) log_error_once(applied.error().text);
+  co_return replayer_.position() > position;
+}
+
 // Returns false if the caller should back off.
 io::Task<bool> RaftFollower::fetch_once() {
   if (!metadata_log_.store().ready()) {
     auto ready = metadata_log_.wait_ready();
     co_await std::move(ready);
     if (!status_.running()) co_return false;
+  }
+  if (options_.is_controller) {
+    const Instant started = reactor_.now();
+    driver_.suspend_timer();
+    const bool is_durable = co_await make_durable();
+    driver_.raft().allow_for_disk(reactor_.now() - started);
+    driver_.resume_timer();
+    if (!is_durable || !status_.running()) co_return false;
   }
   if (driver_.raft().leader_in_reach() == no_node) link_.set_voters(driver_.other_voters());
   const Instant dialled = reactor_.now();
@@ -119,7 +191,7 @@ io::Task<bool> RaftFollower::fetch_once() {
     }
     co_return false;
   }
-  messages::FetchRequest request = make_request();
+  messages::FetchRequest request = make_request(driver_.raft().next_fetch());
   const link::CallOptions call_options;
   auto response =
       co_await link_.raft_call<messages::FetchResponse>(std::move(channel), std::move(request), call_options);
@@ -206,11 +278,6 @@ io::Task<Result<void>> RaftFollower::handle_response(const messages::FetchRespon
   if (part->records.has_value() && !part->records->empty()) {
     auto appended = append(part->records->view());
     if (!appended.has_value()) co_return appended;
-    // The next fetch acknowledges these records as durable. An observing controller may become a voter at any time.
-    if (options_.is_controller) {
-      auto flushed = co_await metadata_log_.store().flush();
-      if (!flushed.has_value()) co_return Result<void>{};
-    }
   }
   co_return co_await apply_committed();
 }
@@ -245,11 +312,13 @@ io::Task<Result<void>> RaftFollower::truncate(raft::LogEnd end) {
       metadata_log_.store().admission().epochs().end_offset_for(end.epoch, metadata_log_.store().end());
   Offset target = std::min(end.offset, metadata_log_.store().end());
   if (here.end_offset >= 0) target = here.epoch == end.epoch ? std::min(here.end_offset, target) : here.end_offset;
-  if (target < replayer_.position())
+  // What was applied beyond that came from memory, not from this log.
+  const Offset applied = std::min(replayer_.position(), driver_.raft().committed());
+  if (target < applied)
     co_return failure(
         fmt::format("this log differs from offset {} on, and is applied up to {}: remove {} and start "
                     "again, it is copied anew",
-                    target, replayer_.position(), metadata_log_.directory()));
+                    target, applied, metadata_log_.directory()));
   log_.info("The metadata log is cut to offset {}: the leader's differs from there on", target);
   auto truncated = co_await metadata_log_.truncate_to(target);
   if (truncated.has_value()) driver_.raft().on_log_end(metadata_log_.end());
@@ -277,45 +346,51 @@ io::Task<Result<void>> RaftFollower::install_snapshot(SnapshotId id) {
     co_return failure(metadata_log_.snapshots().damage_message(id, snapshot.error().text));
   }
   // The log may reach beyond the snapshot, with records that were never committed.
-  auto lowered = co_await metadata_log_.lower_recovery_point(id.end_offset);
+  const raft::LogEnd end{id.end_offset, id.epoch};
+  auto lowered = co_await metadata_log_.lower_recovery_point(end);
   if (!lowered.has_value()) co_return lowered;
   const std::int16_t level = snapshot->voters.has_value() ? snapshot->voters->kraft_version : std::int16_t{0};
-  auto replaced = replayer_.loader().on_snapshot({snapshot->records, level},
-                                                 {id.end_offset - 1, id.epoch, snapshot->last_contained_ms});
+  Result<void> replaced;
+  if (replayer_.position() < id.end_offset)
+    replaced = replayer_.loader().on_snapshot({snapshot->records, level},
+                                              {id.end_offset - 1, id.epoch, snapshot->last_contained_ms});
   if (!replaced.has_value()) {
     co_await metadata_log_.snapshots().forget(id);
     co_return failure(metadata_log_.snapshots().damage_message(id, replaced.error().text));
   }
+  replayer_.seek(std::max(replayer_.position(), id.end_offset));
   auto restarted = co_await metadata_log_.restart_at(id.end_offset);
   if (!restarted.has_value()) co_return restarted;
   metadata_log_.set_preceding_epoch(id.epoch);
-  replayer_.seek(id.end_offset);
   leader_high_watermark_ = no_offset;
   std::optional<raft::VotersFound> found;
   if (snapshot->voters.has_value())
     found = {id.end_offset - 1, snapshot->voters->kraft_version, std::move(snapshot->voters->voters)};
-  driver_.raft().on_snapshot({id.end_offset, id.epoch}, std::move(found));
+  driver_.raft().on_snapshot(end, std::move(found));
   co_await metadata_log_.snapshots().forget_before(id);
   co_return co_await apply_committed();
 }
 
+Result<void> RaftFollower::publish() {
+  if (replayer_.loader().tail_end().offset <= images_.image()->offset()) return {};
+  auto publication = replayer_.loader().publish();
+  if (!publication.has_value()) return {};
+  // The initial catch-up is checked only at its end, because an old log starts with old feature levels.
+  const bool new_levels = !publication->delta->features().empty() ||
+                          publication->image->kraft_version() != publication->delta->base()->kraft_version();
+  auto known = new_levels && !status_.catching_up() ? replayer_.check_features() : Result<void>{};
+  if (known.has_value()) {
+    images_.publish(*publication);
+  } else {
+    status_.fail(known.error().text);
+  }
+  return known;
+}
+
 io::Task<Result<void>> RaftFollower::apply_committed() {
   auto applied = co_await replayer_.replay_up_to(std::min(driver_.raft().committed(), metadata_log_.store().end()));
+  if (applied.has_value()) applied = publish();
   if (!applied.has_value()) co_return applied;
-  if (replayer_.loader().tail_end().offset > images_.image()->offset()) {
-    auto publication = replayer_.loader().publish();
-    if (publication.has_value()) {
-      // The initial catch-up is checked only at its end, because an old log starts with old feature levels.
-      const bool new_levels = !publication->delta->features().empty() ||
-                              publication->image->kraft_version() != publication->delta->base()->kraft_version();
-      auto known = new_levels && !status_.catching_up() ? replayer_.check_features() : Result<void>{};
-      if (!known.has_value()) {
-        status_.fail(known.error().text);
-        co_return known;
-      }
-      images_.publish(*publication);
-    }
-  }
   // The broker treats logs that are missing from its first image as strays, so that image must contain everything
   // committed so far. Neither a snapshot nor a leader without a high watermark guarantees that.
   if (leader_high_watermark_ > 0 && replayer_.position() >= leader_high_watermark_) status_.end_catch_up({});
@@ -328,8 +403,6 @@ io::Task<Result<void>> RaftFollower::apply_committed() {
 void RaftFollower::handle_rollback() {
   driver_.raft().lose_records(metadata_log_.end(), reactor_.now());
   driver_.advance();
-  log_.error("No space for the metadata log in {}: it ends at offset {} until there is", metadata_log_.directory(),
-             metadata_log_.next_offset());
 }
 
 }  // namespace highwater::engine

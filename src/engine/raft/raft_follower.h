@@ -42,18 +42,25 @@ class RaftFollower {
   void stop() { announcer_.stop(); }
   // Handles a full disk (rule W11): the dropped records are fetched again.
   void handle_rollback();
+  // While the disk is unusable, applies committed records without writing them, so that the broker's metadata stays
+  // current. Runs beside poll(), which may be waiting for the disk, and acknowledges nothing.
+  io::Task<void> follow_in_memory();
 
   std::int64_t fetched_records() const { return fetched_records_; }
 
  private:
   io::Task<bool> fetch_once();
-  messages::FetchRequest make_request() const;
+  io::Task<bool> make_durable();
+  io::Task<bool> fetch_into_memory();
+  messages::FetchRequest make_request(const raft::FetchAsk& ask) const;
   io::Task<Result<void>> handle_response(const messages::FetchResponse& response);
   Result<void> append(ByteView batches);
   io::Task<Result<void>> truncate(raft::LogEnd end);
   io::Task<Result<void>> fetch_snapshot(raft::LogEnd end);
   io::Task<Result<void>> install_snapshot(SnapshotId id);
   io::Task<Result<void>> apply_committed();
+  Result<void> publish();
+  void warn_if_unrepaired();
   void log_error_once(const std::string& why);
 
   io::Reactor& reactor_;
@@ -76,6 +83,8 @@ class RaftFollower {
   Duration backoff_;
   bool logged_unreachable_ = false;
   std::string last_error_;
+  Instant unrepaired_warning_due_;
+  io::TaskGroup checkpoint_task_;  // last, so that the coroutine is destroyed before the members it uses
 };
 
 }  // namespace highwater::engine

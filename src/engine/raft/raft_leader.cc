@@ -27,12 +27,15 @@ io::Task<Result<void>> RaftLeader::begin_epoch(raft::EpochStart begin) {
   auto ready = metadata_log_.wait_ready();
   co_await std::move(ready);
   // After this flush, a full disk can roll back only records of this epoch.
-  auto flushed = co_await metadata_log_.store().flush();
+  auto flushed = co_await metadata_log_.flush();
   auto idle = listener_->wait_idle();
   co_await std::move(idle);
+  const auto leads_epoch = [&] { return driver_.raft().leads() && driver_.raft().epoch() == begin.epoch; };
+  // Records of a later leader may have been applied from memory meanwhile, which this log does not continue.
+  if (!leads_epoch()) co_return Result<void>{};
   auto read = co_await replayer_.replay_up_to(metadata_log_.store().end());
   if (!read.has_value()) co_return read;
-  const bool is_leader = status_.running() && driver_.raft().leads() && driver_.raft().epoch() == begin.epoch;
+  const bool is_leader = status_.running() && leads_epoch();
   if (!is_leader || !flushed.has_value() || !metadata_log_.store().ready()) {
     reset_to_committed();
     if (is_leader) driver_.raft().resign(reactor_.now());
@@ -142,8 +145,13 @@ io::Task<void> RaftLeader::flush_loop() {
   while (!status_.failed() && driver_.raft().leads() && flushed_ < metadata_log_.next_offset()) {
     const Offset end = metadata_log_.next_offset();
     const std::uint64_t generation = generation_;
+    const Epoch epoch = driver_.raft().epoch();
+    const Instant started = reactor_.now();
+    const auto is_same_term = [&] {
+      return generation == generation_ && driver_.raft().leads() && driver_.raft().epoch() == epoch;
+    };
     if (HW_PLANTED("metadata_answer_before_fsync")) complete_up_to(end);
-    auto flushed = co_await metadata_log_.store().flush();
+    auto flushed = co_await metadata_log_.flush();
     if (!flushed.has_value() && flushed.error() == StoreError::rolled_back) {
       if (status_.failed()) break;
       // handle_rollback() deals with the dropped records. The others still need a flush.
@@ -155,8 +163,15 @@ io::Task<void> RaftLeader::flush_loop() {
       status_.fail(fmt::format("the metadata log in {} cannot be written", metadata_log_.directory()));
       break;
     }
-    if (generation != generation_ || !driver_.raft().leads()) continue;
+    if (!is_same_term()) continue;
+    // The followers copy the records while the checkpoint is written.
+    log_advanced_.notify();
+    const raft::LogEnd durable{end, metadata_log_.store().admission().epochs().epoch_at(end - 1).value_or(0)};
+    auto saved = co_await metadata_log_.save_log_end(durable, driver_.raft());
+    if (!saved.has_value()) break;
+    if (!is_same_term()) continue;
     flushed_ = end;
+    driver_.raft().allow_for_disk(reactor_.now() - started);
     driver_.raft().on_durable(end);
     check_high_watermark();
     log_advanced_.notify();

@@ -9,6 +9,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "engine/metadata_log/image_distributor.h"
 #include "engine/metadata_log/metadata_log.h"
@@ -99,6 +100,9 @@ class RaftLeader {
   const raft::Observers& replicas() const { return replicas_; }
   // Notified when more of the log is durable or committed, and when the leadership ends.
   Notifier& log_advanced() { return log_advanced_; }
+
+  // A follower needs records or a snapshot that are damaged here. A new snapshot takes their place.
+  void replace_damaged(const std::string& why) { snapshots_.replace_damaged(why); }
 
   // Handles a full disk (rule W11). Returns false if the node must handle it as a follower instead.
   bool handle_rollback(Offset end);

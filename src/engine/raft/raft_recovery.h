@@ -1,5 +1,6 @@
 // Start-up: reads `quorum-state`, bootstrap.checkpoint, the newest usable snapshot and the log, and creates the Raft
-// state machine from them. A damaged file is tolerated if the log makes it unnecessary.
+// state machine from them. A damaged file is tolerated if the others make it unnecessary. Otherwise a node with peers
+// sets the directory aside and starts with an empty log, and a single voter refuses to start.
 #pragma once
 
 #include <cstdint>

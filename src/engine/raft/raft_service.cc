@@ -1,9 +1,12 @@
 #include "engine/raft/raft_service.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "engine/metadata_log/damage_check.h"
 #include "engine/metadata_log/log_position.h"
 #include "engine/raft/raft_driver.h"
 #include "engine/raft/raft_leader.h"
@@ -157,6 +160,15 @@ io::Task<Result<Slice, ErrorCode>> read_snapshot(io::FileSystem& files, std::str
   co_return std::move(*part);
 }
 
+Result<void> check_read(const Result<LogRead, StoreError>& found, Offset from, const log::EpochCache& epochs) {
+  if (!found.has_value() || found->next_offset <= from) return failure(fmt::format("offset {} cannot be read", from));
+  raft::LogEnd end{from, epochs.epoch_at(from).value_or(0)};
+  Result<void> sound;
+  for (const Slice& slice : found->slices)
+    if (sound.has_value()) sound = check_batches(slice.view(), end);
+  return sound;
+}
+
 }  // namespace
 
 RaftService::RaftService(Deps deps)
@@ -225,11 +237,23 @@ io::Task<FetchResponse> RaftService::read(const FetchRequest& request, const std
   limits.upper = upper;
   limits.max_bytes = response_bytes(request.max_bytes);
   limits.first = ReadLimits::FirstBatch::whole;
-  limits.may_stay_in_file = true;
   auto found = co_await metadata_log_.store().read(limits);
-  if (!found.has_value()) co_return respond(empty_partition(ErrorCode::unknown_server_error));
-  data.records = wire::Records(std::move(found->slices));
-  if (found->file.file != nullptr) data.records->append(std::move(found->file));
+  // A node that leads no more may have truncated its log during the read.
+  const ErrorCode later_error = check_epoch(requested.current_leader_epoch);
+  if (later_error != ErrorCode::none) co_return respond(empty_partition(later_error));
+  const auto sound = check_read(found, limits.from, metadata_log_.store().admission().epochs());
+  if (sound.has_value()) {
+    data.records = wire::Records(std::move(found->slices));
+    co_return respond(std::move(data));
+  }
+  const SnapshotId newest = metadata_log_.snapshots().newest().value_or(bootstrap_snapshot);
+  if (newest.end_offset <= limits.from) {
+    if (metadata_log_.store().ready())
+      leader_.replace_damaged(fmt::format("In {}, {}", metadata_log_.directory(), sound.error().text));
+    co_return respond(empty_partition(ErrorCode::unknown_server_error));
+  }
+  data.snapshot_id.epoch = newest.epoch;
+  data.snapshot_id.end_offset = newest.end_offset;
   co_return respond(std::move(data));
 }
 
@@ -276,8 +300,17 @@ io::Task<FetchSnapshotResponse> RaftService::fetch_snapshot(const FetchSnapshotR
   const bool is_there = found != all.end() && id != bootstrap_snapshot;
   const auto size = is_there ? static_cast<std::int64_t>(found->facts.size_bytes) : std::int64_t{0};
   if (error == ErrorCode::none && !is_there) error = ErrorCode::snapshot_not_found;
-  if (error == ErrorCode::none && (requested.position < 0 || requested.position >= size))
+  // An empty file is damage, which is handled below.
+  if (error == ErrorCode::none && (requested.position < 0 || requested.position >= std::max<std::int64_t>(size, 1)))
     error = ErrorCode::position_out_of_range;
+  if (error == ErrorCode::none && requested.position == 0) {
+    auto sound = co_await check_snapshot(reactor_.files(), metadata_log_.snapshots().path(id), id);
+    if (!sound.has_value()) {
+      error = ErrorCode::snapshot_not_found;
+      if (id == metadata_log_.snapshots().newest())
+        leader_.replace_damaged(metadata_log_.snapshots().damage_message(id, sound.error().text));
+    }
+  }
   if (error == ErrorCode::none) {
     auto part = co_await read_snapshot(reactor_.files(), metadata_log_.snapshots().path(id), requested.position,
                                        response_bytes(request.max_bytes));

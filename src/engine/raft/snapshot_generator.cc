@@ -12,6 +12,7 @@ namespace highwater::engine {
 namespace {
 
 constexpr Duration clean_interval = Duration::from_ms(60'000);  // as in Kafka
+constexpr Duration replacement_interval = Duration::from_seconds(10);
 
 }  // namespace
 
@@ -32,10 +33,23 @@ void SnapshotGenerator::snapshot_if_due() {
   const metadata::ImageHandle& image = images_.image();
   const auto newest = metadata_log_.snapshots().newest();
   if (image->offset() < 0 || (newest.has_value() && newest->end_offset > image->offset())) return;
-  const auto why = schedule_.due(reactor_.now());
-  if (!why.has_value()) return;
+  // After a fault of the disk the image may be ahead of the log, from which the voters are known.
+  if (image->offset() >= metadata_log_.next_offset()) return;
+  if (const auto why = schedule_.due(reactor_.now())) begin_snapshot(*why);
+}
+
+void SnapshotGenerator::replace_damaged(const std::string& why) {
+  if (writing_snapshot_ || !status_.running() || images_.image()->offset() < 0) return;
+  if (reactor_.now() < next_replacement_) return;
+  next_replacement_ = reactor_.now() + replacement_interval;
+  log_.error("{}; other nodes get a new snapshot instead. Check the disk", why);
+  begin_snapshot("a file of the metadata log is damaged");
+}
+
+void SnapshotGenerator::begin_snapshot(std::string_view why) {
+  const metadata::ImageHandle& image = images_.image();
   log_.info("Creating new KRaft snapshot file snapshot {:020}-{:010} because {}.", image->offset() + 1, image->epoch(),
-            *why);
+            why);
   writing_snapshot_ = true;
   schedule_.begin(reactor_.now());
   work_.spawn(write_snapshot(image));

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "engine/metadata_log/image_distributor.h"
 #include "engine/metadata_log/metadata_log.h"
@@ -27,11 +29,14 @@ class SnapshotGenerator {
   // Counts bytes of the log towards the next snapshot.
   void add_bytes(std::uint64_t bytes) { schedule_.add(bytes); }
   void snapshot_if_due();
+  // Writes a snapshot now, so that nobody needs the damaged file that `why` names. At most once in ten seconds.
+  void replace_damaged(const std::string& why);
   void start_cleaner() { timer_.spawn(run_cleaner()); }
   // Completes when nothing is being written or deleted. One waiter.
   io::Future<io::Done> drained() { return work_.drained(); }
 
  private:
+  void begin_snapshot(std::string_view why);
   io::Task<void> write_snapshot(metadata::ImageHandle image);
   io::Task<void> run_cleaner();
   io::Task<void> clean();
@@ -45,6 +50,7 @@ class SnapshotGenerator {
   metadata::SnapshotLimits limits_;
   metadata::SnapshotSchedule schedule_;
   bool writing_snapshot_ = false;
+  Instant next_replacement_;
   // Last, so that the coroutines are destroyed before the members they use.
   io::TaskGroup work_;
   io::TaskGroup timer_;

@@ -48,6 +48,7 @@ Raft::Raft(RaftStart start)
   if (election_.epoch < end_.epoch) election_ = {end_.epoch, no_node, std::nullopt};
   // A leader that voted itself out. It gave itself its vote in that epoch, and gives no other.
   if (election_.leader == start_.self.key.id && !is_voter()) election_ = {election_.epoch, no_node, start_.self.key};
+  if (start_.persists_election) persist();
   if (is_only_voter()) {
     role_ = Unattached{start_.now};
   } else if (election_.leader == start_.self.key.id) {
@@ -99,7 +100,10 @@ Instant Raft::next_deadline() const {
   if (const auto* leader = std::get_if<Leader>(&role_))
     return !is_only_voter() && leader->has_begun ? std::min(leader->check_at, leader->begin_at) : Instant::never();
   if (const auto* resigned = std::get_if<Resigned>(&role_)) return resigned->until;
-  if (!may_stand()) return Instant::never();
+  if (!may_stand()) {
+    const auto* follower = std::get_if<Follower>(&role_);
+    return is_impaired() && follower != nullptr && follower->has_heard ? follower->until : Instant::never();
+  }
   if (const auto* unattached = std::get_if<Unattached>(&role_)) return unattached->until;
   if (const auto* nominee = std::get_if<Nominee>(&role_)) return nominee->until;
   return std::get<Follower>(role_).until;
@@ -107,6 +111,11 @@ Instant Raft::next_deadline() const {
 
 void Raft::tick(Instant now) {
   if (now < next_deadline()) return;
+  // It cannot stand itself, but others may need its pre-vote.
+  if (role() == Role::follower && is_impaired()) {
+    std::get<Follower>(role_).has_heard = false;
+    return;
+  }
   switch (role()) {
     case Role::unattached:
     case Role::follower:
@@ -303,7 +312,8 @@ void Raft::give_up_nomination(Instant now) {
 }
 
 bool Raft::may_grant(const VoteAsk& ask) const {
-  const bool has_all = std::pair(ask.log_end.epoch, ask.log_end.offset) >= std::pair(end_.epoch, end_.offset);
+  if (lost().has_value() && !ask.log_end.covers(*lost())) return false;
+  const bool has_all = ask.log_end.covers(end_);
   if (ask.pre_vote) {
     const auto* follower = std::get_if<Follower>(&role_);
     return has_all && !leads() && (follower == nullptr || !follower->has_heard);

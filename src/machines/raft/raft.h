@@ -42,7 +42,11 @@ struct LogEnd {
   Epoch epoch = 0;    // of the last record; 0 when there is none
 
   bool operator==(const LogEnd&) const = default;
+  // Whether a log that ends here is at least as up to date as one that ends at `other` (Raft, 5.4.1).
+  bool covers(const LogEnd& other) const { return epoch != other.epoch ? epoch > other.epoch : offset >= other.offset; }
 };
+// Stands for a lost log of unknown length: no log covers it.
+inline constexpr LogEnd unknown_log_end{INT64_MAX, INT32_MAX};
 
 // The control records at the start of a leader's epoch, in this order in one batch.
 struct EpochStart {
@@ -89,8 +93,10 @@ struct RaftStart {
   bool voters_in_log = false;      // they are those of a snapshot of the log, not of the bootstrap snapshot
   std::vector<VotersFound> found;  // in the log, in its order: another leader may cut them away again
   ElectionState election;          // of quorum-state; the default when there is none
+  bool persists_election = false;  // quorum-state does not hold it
   LogEnd log_end;
-  Offset committed = 0;  // everything below is in a snapshot
+  std::optional<LogEnd> lost;  // where the log ended before it was lost
+  Offset committed = 0;        // everything below is in a snapshot
   QuorumTimes times;
   std::uint64_t seed = 0;
   Instant now;
@@ -172,6 +178,18 @@ class Raft {
   // The leader steps back, and says so; the node stops or cannot write its log.
   void resign(Instant now);
 
+  // Faults of this node's disk. While the disk is unusable, a voter with peers neither leads nor stands for election.
+  void on_disk_unusable(Instant now);
+  void on_disk_usable() { is_disk_usable_ = true; }
+  bool is_disk_usable() const { return is_disk_usable_; }
+  // This node has waited for its disk. Its timeout is put off, so that slow disks cause no elections.
+  void allow_for_disk(Duration waited);
+  // Where the log ended before it was lost. Until it is copied again, this voter stands for no election, and votes only
+  // for candidates that have as much.
+  const std::optional<LogEnd>& lost() const { return start_.lost; }
+  // The whole log is durable, and the leader's last response had this high watermark.
+  void on_copied(Offset leader_high_watermark);
+
   // Who votes (raft_voters.cc). The leader has decided that kraft.version rises to what every voter knows, and appends
   // this next: from then on the voters are in the log, and go by their directories.
   VersionRaise raise_kraft_version(std::int16_t level);
@@ -243,7 +261,8 @@ class Raft {
   const ElectionState& election() const { return election_; }
   bool leads() const { return role() == Role::leader; }
   bool is_voter() const { return start_.may_vote && find_voter(start_.self.key) != nullptr; }
-  bool is_only_voter() const { return is_voter() && voters().size() == 1; }
+  // A log that is being copied again may not have reached the records that added the others.
+  bool is_only_voter() const { return is_voter() && voters().size() == 1 && !lost().has_value(); }
   // Nobody else could lead as long as it stays so.
   bool leads_alone() const { return leads() && is_only_voter(); }
   // Nothing above is shown; the log of a follower may end below.
@@ -303,12 +322,14 @@ class Raft {
 
   const Voter* find_voter(const ReplicaKey& replica) const;
   bool may_stand() const;
+  bool is_impaired() const { return lost().has_value() || (!is_disk_usable_ && !is_only_voter()); }
   std::optional<VoterRefusal> refuse_change(std::string_view doing) const;
   // Followers that make a majority, with the leader where it votes.
   std::size_t followers_needed() const { return majority() - (is_voter() ? 1 : 0); }
   std::size_t majority() const { return voters().size() / 2 + 1; }
   // A leader that hears from no majority for so long steps back.
-  Duration silence_max() const { return {start_.times.fetch_timeout.nanoseconds / 2 * 3}; }
+  // Followers whose disks are as slow as this node's fetch that much less often.
+  Duration silence_max() const { return Duration{start_.times.fetch_timeout.nanoseconds / 2 * 3} + disk_delay_; }
   Duration random_timeout();
   Duration patience();
 
@@ -344,6 +365,8 @@ class Raft {
   LogEnd end_;
   std::optional<Offset> high_watermark_;
   bool lost_leader_ = false;
+  bool is_disk_usable_ = true;
+  Duration disk_delay_;          // of the last allow_for_disk()
   Epoch told_epoch_ = no_epoch;  // whose leader knows what this voter is
   std::uint32_t setbacks_ = 0;   // elections lost and leaders gone since the last one that was followed or made
   Output output_;

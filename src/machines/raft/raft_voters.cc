@@ -32,6 +32,7 @@ const Voters& Raft::voters_at(Offset end) const {
 // Who was voted out may be the only one that has this in its log: until it is committed the others may need it to lead
 // them there (Raft, 4.2.2).
 bool Raft::may_stand() const {
+  if (is_impaired()) return false;
   if (is_voter()) return true;
   if (!start_.may_vote || sets_.size() < 2 || sets_.back().offset < committed()) return false;
   const Voters& former = sets_[sets_.size() - 2].voters;

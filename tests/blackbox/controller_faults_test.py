@@ -1,0 +1,97 @@
+"""Three combined nodes: the active controller's disk fails, a voter's metadata log is damaged, a broker's listener is cut off."""
+
+import glob
+import os
+import shutil
+import threading
+import unittest
+
+from harness import BINARY, NodeTest
+from cut_network import CuttableQuorum
+from faulty_disk import FaultyDisk
+from kafka_wire import Connection
+from leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
+from monitoring import Scrape
+from servers import free_port
+from waiting import PATIENCE, until
+
+IDS = (1, 2, 3)
+
+
+class ListenerCut(CuttableQuorum):
+    """Holds back what other nodes send to one broker's listener. The connections that it opens itself still work."""
+
+    blocked_port = None
+    reopened = threading.Event()
+
+    def forward(self, source, sink, way):
+        def receive(size):
+            data = source.recv(size)
+            if sink.getpeername()[1] == self.blocked_port:
+                self.reopened.wait()
+            return data
+
+        super().forward(type("Source", (), {"recv": staticmethod(receive)}), sink, way)
+
+
+class ControllerFaults(NodeTest):
+    def start(self, **settings):
+        self.disk = FaultyDisk(self.folder)
+        self.http = {number: free_port() for number in IDS}
+        self.quorum = self.enterContext(ListenerCut(self.folder, BINARY, None, dict.fromkeys(IDS, "highwater")))
+        self.addCleanup(self.disk.heal)
+        self.quorum.environment = self.disk.environment
+        self.members = self.quorum.members
+        for number, member in self.members.items():
+            member.environment = self.disk.environment
+            self.quorum.configure(member, {"min.insync.replicas": "2", "highwater.cores": "1", "highwater.node.silence.min.ms": "1000",
+                                           "highwater.http.listeners": f"http://127.0.0.1:{self.http[number]}",
+                                           **{key.replace("_", "."): value for key, value in settings.items()}})
+        self.quorum.start()
+
+    def wait_logged(self, number, words):
+        until(PATIENCE, f"node {number} logging '{words}'", lambda: words in self.members[number].process.output)
+
+    def test_a_controller_with_a_hung_disk_resigns_and_its_damaged_log_is_repaired(self):
+        self.start()
+        sick = self.quorum.leader()
+        other = sick % 3 + 1
+        create_led_by(self.quorum, "before", other)
+        self.disk.hang(self.members[sick].data)
+        self.wait_logged(sick, "The metadata disk is unusable: a write to")
+        self.assertNotEqual(wait_for_new_leader(self.quorum, "before", sick), sick)
+        until(PATIENCE, "the sick node knowing that it left the ISR", lambda: sick not in in_sync(self.members[sick], "before"))
+        self.disk.heal()
+        self.wait_logged(sick, "The metadata disk is usable again")
+        wait_in_sync(self.quorum, "before")
+
+        self.quorum.kill(sick)
+        metadata = os.path.join(self.members[sick].data, "__cluster_metadata-0")
+        os.truncate(os.path.join(metadata, f"{0:020}.log"), 500)
+        self.quorum.start([sick])
+        self.wait_logged(sick, "The metadata log is repaired")
+        [kept] = glob.glob(metadata + ".*-stray")
+        self.assertEqual(os.path.getsize(os.path.join(kept, f"{0:020}.log")), 500)
+        shutil.rmtree(kept)
+        # The repaired voter is needed for a majority.
+        self.quorum.kill(other)
+        with Connection(self.members[sick].port) as client:
+            until(PATIENCE, "a new topic", lambda: client.create_topic("after", 1) in (0, 36))
+
+    def test_a_broker_that_no_peer_reaches_leads_again_only_when_they_do(self):
+        self.start(replica_lag_time_max_ms="3600000", highwater_follower_silence_max_ms="0")
+        cut = self.quorum.leader()
+        create_led_by(self.quorum, "orders", cut)
+        for number in set(IDS) - {cut}:
+            until(PATIENCE, f"probes from broker {number}", lambda number=number: any(
+                labels["role"] == "broker" and labels["peer"] == str(cut)
+                for labels, _ in Scrape(self.http[number]).samples.get("highwater_peer_silent", [])))
+        self.addCleanup(self.quorum.reopened.set)
+        self.quorum.blocked_port = self.members[cut].port
+        self.assertNotEqual(wait_for_new_leader(self.quorum, "orders", cut), cut)
+        self.quorum.reopened.set()
+        until(PATIENCE, f"broker {cut} leading again", lambda: leader_on(self.members[cut], "orders") == cut and takes_write(self.members[cut], "orders"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""A voter that lost its metadata log copies it from an Apache leader, follows that leader while its disk hangs, and is then replaced
+by Apache Kafka: `mixed_voter_repair.py --binary PATH --jars DIR --classes DIR`."""
+
+import argparse
+import os
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
+
+from cell import run_alone  # noqa: E402
+from clusters import placements_on  # noqa: E402
+from faulty_disk import FaultyDisk  # noqa: E402
+from kafka_wire import Connection  # noqa: E402
+from quorums import Quorum  # noqa: E402
+from servers import Apache  # noqa: E402
+from waiting import PATIENCE, until  # noqa: E402
+
+APACHE, HARMED, LAGGING = 1, 2, 3
+TOPIC_ALREADY_EXISTS = 36
+
+
+def create(quorum: Quorum, topic: str) -> None:
+    with Connection(quorum.members[APACHE].port) as connection:
+        until(PATIENCE, f"the creation of {topic}", lambda: connection.create_topic(topic, 1) in (0, TOPIC_ALREADY_EXISTS))
+
+
+def wait_known(quorum: Quorum, topic: str) -> None:
+    until(PATIENCE, f"{topic} on node {HARMED}", lambda: bool(placements_on(quorum.members[HARMED], topic)))
+
+
+def run(binary: str, apache: Apache, folder: str) -> str:
+    disk = FaultyDisk(folder)
+    with Quorum(folder, binary, apache, {APACHE: "apache", HARMED: "highwater", LAGGING: "highwater"}, dynamic=True) as quorum:
+        harmed = quorum.members[HARMED]
+        quorum.start()
+        quorum.kill(LAGGING)
+        create(quorum, "before")
+        quorum.kill(HARMED)
+        os.truncate(os.path.join(harmed.metadata, f"{0:020}.log"), 0)
+        quorum.environment = disk.environment
+        quorum.start([HARMED, LAGGING])
+        quorum.environment = None
+        wait_known(quorum, "before")
+        if quorum.leader() != APACHE:
+            raise RuntimeError("a voter that lacked records was elected")
+
+        disk.hang(harmed.data)
+        create(quorum, "unwritten")
+        create(quorum, "in-memory")
+        wait_known(quorum, "in-memory")
+        disk.heal()
+
+        quorum.end(HARMED)
+        harmed.kind = "apache"
+        quorum.start([HARMED])
+        wait_known(quorum, "in-memory")
+    return "a voter is repaired from an Apache leader, follows it without its disk, and is taken over"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    return int(run_alone("mixed-voter-repair", parser, lambda given, apache, folder: run(given.binary, apache, folder)))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
