@@ -10,9 +10,10 @@ from group_client import Speaker, find_coordinator
 from group_members import (ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS, STREAMS_DESCRIBE, ShareMember, StreamsMember, counting_topology,
                            share_starts, start_offsets)
 from monitoring import MonitoredCluster
+from share_session import ShareSession
 from waiting import PATIENCE, until
 
-DELETE_GROUPS, ALTER_CONFIGS = 42, 44
+DELETE_RECORDS, CREATE_PARTITIONS, DELETE_GROUPS, ALTER_CONFIGS = 21, 37, 42, 44
 UNSUPPORTED_VERSION, NON_EMPTY_GROUP, INVALID_TOPOLOGY = 35, 68, 130
 METRICS = "kafka_server_group_coordinator_metrics_"
 
@@ -59,6 +60,11 @@ class ShareAndStreamsGroups(NodeTest):
         member = ShareMember("work", "a", ["orders"])
         member.beat_until(speaker.call, "an assignment", lambda _: member.partitions == 3)
         self.assertEqual(share_starts(speaker.call, "work"), {("orders", 0): (1, 9), ("orders", 1): (2, 8), ("orders", 2): (-1, -1)})
+        # At least one of the two has another leader than the coordinator.
+        deletion = {"Topics": [{"Name": "orders", "Partitions": [{"PartitionIndex": index, "Offset": 7} for index in (0, 1)]}], "TimeoutMs": 60_000}
+        for broker in succeed(speaker, 3, 12, {"Topics": []})["Brokers"]:
+            self.speaker(broker["Port"]).call(DELETE_RECORDS, 2, deletion)
+        self.assertEqual(share_starts(speaker.call, "work"), {("orders", 0): (1, 3), ("orders", 1): (2, 3), ("orders", 2): (-1, -1)})
         self.assertEqual(errors(speaker.call(ALTER_SHARE_OFFSETS, 0, start_offsets("work", "orders", {0: 5}))), {NON_EMPTY_GROUP})
         self.assertEqual(errors(speaker.call(DELETE_GROUPS, 2, {"GroupsNames": ["work"]})), {NON_EMPTY_GROUP})
         scrape = cluster.scrape()
@@ -74,6 +80,24 @@ class ShareAndStreamsGroups(NodeTest):
             self.assertEqual(errors(speaker.call(api, version, request)), set())
             self.assertEqual(list(fields(speaker.call(90, 1, listed), "StartOffset")), [-1, -1])
         self.assertEqual(speaker.call(16, 5, {})["Groups"], [])
+
+    def test_an_added_partition_starts_at_zero_and_deleted_records_are_no_lag(self):
+        node, admin = self.single({})
+        succeed(admin, 19, 7, topics_request("jobs", partitions=1))
+        configure_group(admin, "work", {"share.assignment.interval.ms": "0"})
+        member = ShareMember("work", "a", ["jobs"])
+        member.beat_until(admin.call, "an assignment", lambda _: member.partitions == 1)
+        succeed(admin, CREATE_PARTITIONS, 2, {"Topics": [{"Name": "jobs", "Count": 2, "Assignments": None}], "TimeoutMs": 60_000})
+        with node.connect() as client:
+            until(PATIENCE, "a write", lambda: client.produce("jobs", 1, [b"job"] * 100)[0] == 0)
+        member.beat_until(admin.call, "the new partition", lambda _: member.partitions == 2)
+        self.assertEqual(share_starts(admin.call, "work"), {("jobs", 0): (-1, -1), ("jobs", 1): (0, 100)})
+        succeed(admin, DELETE_RECORDS, 2, {"Topics": [{"Name": "jobs", "Partitions": [{"PartitionIndex": 1, "Offset": 40}]}], "TimeoutMs": 60_000})
+        self.assertEqual(share_starts(admin.call, "work")["jobs", 1], (0, 60))
+        topic_id = admin.call(3, 12, {"Topics": [{"Name": "jobs"}]})["Topics"][0]["TopicId"]
+        session = ShareSession(node.port, "work", "a", topic_id, [1])
+        self.addCleanup(session.speaker.close)
+        self.assertEqual(until(PATIENCE, "records", session.take), [(40, 99, 1)])
 
     def test_internal_topics_are_created_with_the_rights_of_the_member(self):
         node, admin = self.single(SETTINGS)

@@ -17,9 +17,14 @@ EndOffsetClient::EndOffsetClient(io::Reactor& reactor, const metadata::ImageHand
                        .connect_timeout = Duration::from_seconds(2),
                        .request_timeout = Duration::from_seconds(5),
                        .security = security}),
-      calls_(reactor, [this](NodeId node, std::vector<Query> queries) { return send(node, std::move(queries)); }) {}
+      latest_(reactor, [this](NodeId node,
+                              std::vector<Query> queries) { return send(node, std::move(queries), latest_timestamp); }),
+      earliest_(reactor, [this](NodeId node, std::vector<Query> queries) {
+        return send(node, std::move(queries), earliest_timestamp);
+      }) {}
 
-io::Task<std::vector<OffsetResult>> EndOffsetClient::send(NodeId node, std::vector<Query> queries) {
+io::Task<std::vector<OffsetResult>> EndOffsetClient::send(NodeId node, std::vector<Query> queries,
+                                                          std::int64_t timestamp) {
   std::vector<OffsetResult> results(queries.size(), {.error = api::ErrorCode::network_exception});
   std::map<Query, std::vector<std::size_t>> positions;  // a request must not name a partition twice
   for (std::size_t i = 0; i < queries.size(); ++i) positions[queries[i]].push_back(i);
@@ -30,7 +35,7 @@ io::Task<std::vector<OffsetResult>> EndOffsetClient::send(NodeId node, std::vect
       request.topics.emplace_back().name = query.first;
     auto& partition = request.topics.back().partitions.emplace_back();
     partition.partition_index = query.second;
-    partition.timestamp = latest_timestamp;
+    partition.timestamp = timestamp;
   }
 
   auto channel = co_await broker_channel(peers_, image_, listener_, node);

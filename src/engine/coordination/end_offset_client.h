@@ -1,5 +1,5 @@
-// Asks partition leaders on other brokers for their high watermarks, which the lag of a share group needs. One per
-// core. Kafka: NetworkPartitionMetadataClient.
+// Asks partition leaders on other brokers for their high watermarks and log start offsets, which the lag of a share
+// group needs. One per core. Kafka: NetworkPartitionMetadataClient.
 #pragma once
 
 #include <string>
@@ -21,17 +21,21 @@ class EndOffsetClient {
 
   // Does not retry. NETWORK_EXCEPTION: the leader did not respond.
   io::Future<OffsetResult> latest(NodeId leader, std::string topic, std::int32_t partition) {
-    return calls_.call(leader, {std::move(topic), partition});
+    return latest_.call(leader, {std::move(topic), partition});
+  }
+  io::Future<OffsetResult> earliest(NodeId leader, std::string topic, std::int32_t partition) {
+    return earliest_.call(leader, {std::move(topic), partition});
   }
 
  private:
   using Query = std::pair<std::string, std::int32_t>;
-  io::Task<std::vector<OffsetResult>> send(NodeId node, std::vector<Query> queries);
+  io::Task<std::vector<OffsetResult>> send(NodeId node, std::vector<Query> queries, std::int64_t timestamp);
 
   const metadata::ImageHandle& image_;
   std::string listener_;
   link::Peers peers_;
-  GatheredCalls<Query, OffsetResult> calls_;
+  GatheredCalls<Query, OffsetResult> latest_;
+  GatheredCalls<Query, OffsetResult> earliest_;
 };
 
 }  // namespace highwater::engine

@@ -37,6 +37,8 @@ Partitions stored_partitions(const std::vector<Topic>& topics) {
 ShareStateIndex stored_index(const ShareGroupStatePartitionMetadataValue& value) {
   ShareStateIndex index{
       stored_partitions(value.initializing_topics), stored_partitions(value.initialized_topics), {}, {}};
+  // Also without partitions: the group has state for only a part of such a topic.
+  for (const auto& topic : value.initializing_topics) index.initializing.try_emplace(topic.topic_id);
   for (const auto* topics : {&value.initializing_topics, &value.initialized_topics})
     for (const auto& topic : *topics) index.names[topic.topic_id] = topic.topic_name.str();
   for (const auto& topic : value.deleting_topics) index.deleting[topic.topic_id] = topic.topic_name.str();

@@ -115,6 +115,35 @@ TEST_CASE("a share group initializes only new partitions, and forgets deleted to
   CHECK(shared_partitions(share_beat(node, "a", 4)).empty());
 }
 
+TEST_CASE("a partition that is added to a topic of a share group starts at offset 0, also in a retry") {
+  Coordinator node;
+  start_share_group(node);
+  share_beat(node, "a", -1);
+  node.set_topic("one", 3);
+  const std::int32_t epoch = share_beat(node, "a", 0).member_epoch;
+  const auto first = first_initialization(finish_job(node, ErrorCode::coordinator_not_available));
+  CHECK(first.start_offset == 0);
+  const auto next = node.reloaded();
+  share_beat(*next, "a", epoch);
+  const auto second = first_initialization(finish_job(*next));
+  CHECK(second.start_offset == 0);
+  CHECK(second.state_epoch > first.state_epoch);
+  CHECK(next->machine.share_partitions("g") == next->partitions("one", {0, 1, 2}));
+}
+
+TEST_CASE("partitions that a reset of a new share group has left out start where its settings say") {
+  Coordinator node;
+  node.set_topic("one", 2);
+  node.machine.on_alter_share_offsets(1, {"g", {{"one", {{0, 70}}}}});
+  finish_job(node);
+  const auto next = node.reloaded();
+  const std::int32_t epoch = share_beat(*next, "a", 0).member_epoch;
+  CHECK(first_initialization(finish_job(*next)).start_offset == -1);
+  next->set_topic("one", 3);
+  share_beat(*next, "a", epoch);
+  CHECK(first_initialization(finish_job(*next)).start_offset == 0);
+}
+
 TEST_CASE("a refused share heartbeat changes nothing") {
   GroupSettings settings;
   settings.share.size_max = 1;

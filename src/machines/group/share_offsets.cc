@@ -30,9 +30,16 @@ std::map<Uuid, const share_state::Outcome*> failed_topics(const ShareStateJob& j
   return failed;
 }
 
+// Whether the group has had state for all partitions of the topic, so that any other was added since. Until then the
+// topic stays listed as initializing, if need be without partitions; afterwards it is not listed there again.
+bool is_established(const ShareStateIndex& index, const Uuid& topic) {
+  return index.initialized.contains(topic) && !index.initializing.contains(topic);
+}
+
 void mark_initializing(ShareStateIndex& index, const ShareStateJob& job, const metadata::MetadataImage& image) {
   for (const ShareStateJob::Call& call : job.calls) {
     const Uuid& topic = call.partition.topic_id;
+    if (is_established(index, topic)) continue;
     index.initializing[topic].push_back(call.partition.index);
     index.names.try_emplace(topic, image.find_topic(topic)->name);
     index.deleting.erase(topic);
@@ -98,13 +105,14 @@ bool ShareGroups::write_state(std::string_view id, const ShareStateIndex& index)
 bool ShareGroups::initialize_partitions(ShareGroup& group, Now now) {
   if (running_.contains(group.id()) || now.instant < group.retry_at) return false;
   ShareStateJob job{group.id(), {}};
-  bool is_retry = false;
+  bool may_be_retry = false;
   for (const auto& [name, subscribers] : group.topics()) {
     const metadata::TopicImage* topic = book_.image->find_topic(name);
     for (std::int32_t index = 0; topic != nullptr && std::cmp_less(index, topic->partitions.size()); ++index) {
       const TopicPartition partition{topic->id, index};
       if (lists(group.state().initialized, partition)) continue;
-      is_retry = is_retry || lists(group.state().initializing, partition);
+      may_be_retry =
+          may_be_retry || lists(group.state().initializing, partition) || is_established(group.state(), topic->id);
       job.calls.push_back({partition, share_state::Initialize{}});
     }
   }
@@ -112,14 +120,21 @@ bool ShareGroups::initialize_partitions(ShareGroup& group, Now now) {
 
   ShareStateIndex index = group.state();
   mark_initializing(index, job, *book_.image);
-  if (!write_state(group.id(), index)) {
+  ShareStateIndex afterwards = index;
+  for (const ShareStateJob::Call& call : job.calls)
+    if (is_established(index, call.partition.topic_id))
+      afterwards.initialized[call.partition.topic_id].push_back(call.partition.index);
+  if (!book_.can_store(share_records::state(group.id(), afterwards)) || !write_state(group.id(), index)) {
     book_.log.error("[GroupId {}] {}", group.id(), record_too_large("list of share partitions").message);
     group.retry_at = now.instant + book_.settings.share.initialize_retry_interval;
     return false;
   }
   // The earlier attempt may still arrive and would reset what members have consumed by then. A higher epoch fences it.
-  if (is_retry) begin_epoch(group);
-  for (ShareStateJob::Call& call : job.calls) call.operation = share_state::Initialize{group.epochs().group, no_offset};
+  if (may_be_retry) begin_epoch(group);
+  // All records of an added partition were written after the group began to read the topic.
+  for (ShareStateJob::Call& call : job.calls)
+    call.operation =
+        share_state::Initialize{group.epochs().group, is_established(index, call.partition.topic_id) ? 0 : no_offset};
   start_job(std::move(job), [this](const ShareStateJob& done, Now then) {
     finish_initialization(done);
     ShareGroup& same = *find(done.group);
@@ -140,7 +155,7 @@ void ShareGroups::finish_initialization(const ShareStateJob& job) {
   ShareStateIndex index = find(job.group)->state();
   bool has_changed = false;
   for (const ShareStateJob::Call& call : job.calls) {
-    if (call.outcome.error != ErrorCode::none || !lists(index.initializing, call.partition)) continue;
+    if (call.outcome.error != ErrorCode::none || !index.names.contains(call.partition.topic_id)) continue;
     index.initialized[call.partition.topic_id].push_back(call.partition.index);
     has_changed = true;
   }
@@ -150,7 +165,9 @@ void ShareGroups::finish_initialization(const ShareStateJob& job) {
     const auto pending = index.initializing.find(entry.first);
     if (pending == index.initializing.end()) continue;
     std::erase_if(pending->second, [&](std::int32_t partition) { return contains(entry.second, partition); });
-    if (pending->second.empty()) index.initializing.erase(pending);
+    const metadata::TopicImage* topic = book_.image->find_topic(entry.first);
+    const bool is_complete = topic == nullptr || entry.second.size() >= topic->partitions.size();
+    if (pending->second.empty() && is_complete) index.initializing.erase(pending);
   }
   write_state(job.group, index);
 }

@@ -43,9 +43,13 @@ TopicStarts unknown_starts(std::string_view name, const std::vector<std::int32_t
   return topic;
 }
 
-void set_lag(const StartLookup& lookup, const engine::OffsetResult& end) {
+// The stored start offset stays behind deleted records until a member fetches again.
+void set_lag(const StartLookup& lookup, const engine::OffsetResult& log_start, const engine::OffsetResult& end) {
   if (end.error != ErrorCode::none) return explain(*lookup.result, end.error);
-  lookup.result->lag = std::max<Offset>(0, end.offset - lookup.result->start_offset - lookup.completed);
+  if (log_start.error != ErrorCode::none) return explain(*lookup.result, log_start.error);
+  const Offset unfinished_from =
+      std::max(std::min(lookup.result->start_offset, end.offset) + lookup.completed, log_start.offset);
+  lookup.result->lag = std::max<Offset>(0, end.offset - unfinished_from);
 }
 
 io::Task<void> read_lags(std::vector<StartLookup> lookups, RequestContext& context) {
@@ -58,20 +62,23 @@ io::Task<void> read_lags(std::vector<StartLookup> lookups, RequestContext& conte
       explain(*lookup.result, ErrorCode::leader_not_available);
     } else if (leader == context.doors.settings->node_id) {
       local.push_back(lookup);
+      queries.push_back({.partition = lookup.id(), .timestamp = engine::earliest_timestamp});
       queries.push_back({.partition = lookup.id()});
     } else {
       remote.push_back(lookup);
+      asked.push_back(context.doors.end_offsets->earliest(leader, lookup.topic->name, lookup.id().index));
       asked.push_back(context.doors.end_offsets->latest(leader, lookup.topic->name, lookup.id().index));
     }
   }
   if (!local.empty()) {
     const auto isolation = engine::Isolation::read_uncommitted;
-    const auto ends = co_await context.doors.partitions->find_offsets(std::move(queries), isolation);
-    for (std::size_t i = 0; i < local.size(); ++i) set_lag(local[i], ends[i]);
+    const auto found = co_await context.doors.partitions->find_offsets(std::move(queries), isolation);
+    for (std::size_t i = 0; i < local.size(); ++i) set_lag(local[i], found[2 * i], found[2 * i + 1]);
   }
   for (std::size_t i = 0; i < remote.size(); ++i) {
-    const engine::OffsetResult end = co_await std::move(asked[i]);
-    set_lag(remote[i], end);
+    const engine::OffsetResult log_start = co_await std::move(asked[2 * i]);
+    const engine::OffsetResult end = co_await std::move(asked[2 * i + 1]);
+    set_lag(remote[i], log_start, end);
   }
 }
 
