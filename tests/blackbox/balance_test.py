@@ -1,7 +1,6 @@
 """`highwater balance` and highwater.auto.balance, with the commands of docs/balancing.md."""
 
 import re
-import subprocess
 import unittest
 from pathlib import Path
 
@@ -10,6 +9,7 @@ from harness import BINARY
 
 from balance_lab import TOPIC, Lab, poll
 from clusters import CONTROLLER
+from waiting import PATIENCE
 
 PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
 
@@ -79,12 +79,8 @@ class Balance(DocTest):
     def test_the_controller_removes_the_throttle_of_an_interrupted_run(self):
         lab = self.lab(10)
         lab.add_brokers(4)
-        command = [BINARY, "balance", "-b", lab.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100"]
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
-            try:
-                poll("moves", lambda: any(4 in each.replicas for each in lab.placements()))
-            finally:
-                run.kill()
+        with lab.slow_run():
+            pass
         self.assertIn("follower.replication.throttled.rate=1024", lab.throttles())
         self.assertIn("Reassignments in progress", lab.balance().stdout)
         lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
@@ -95,7 +91,6 @@ class Balance(DocTest):
         lab = self.lab(10)
         lab.add_brokers(4)
         own = "leader.replication.throttled.replicas=999:1"
-        command = [BINARY, "balance", "-b", lab.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100"]
 
         def has_ended():
             # Each batch sets the command's rate again.
@@ -104,15 +99,71 @@ class Balance(DocTest):
                          "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
             return run.poll() is not None
 
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
-            try:
-                poll("moves", lambda: any(4 in each.replicas for each in lab.placements()))
-                lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", own)
-                poll("the end of the run", has_ended)
-            finally:
-                run.kill()
+        with lab.slow_run() as run:
+            lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", own)
+            poll("the end of the run", has_ended)
         self.assertEqual(run.returncode, 0)
         poll("the end of the throttle", lambda: lab.throttles() == [own])
+
+    def test_moves_can_be_cancelled_and_do_not_wait_for_a_dead_destination(self):
+        lab = self.lab(10)
+        lab.add_brokers(4)
+        before = [set(each.replicas) for each in lab.placements()]
+        entries = ",".join(f"{index}:1" for index in range(10))
+        lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", f"leader.replication.throttled.replicas=[{entries}]")
+
+        def check_restored():
+            poll("the former replicas", lambda: [set(each.replicas) for each in lab.placements()] == before)
+            poll("the end of the throttle", lambda: lab.throttles() == [f"leader.replication.throttled.replicas={entries}"])
+
+        with lab.slow_run():
+            pass
+        self.assertIn("neither --execute", lab.balance("--cancel", "--execute", status=1).stderr)
+        self.assertRegex(lab.balance("--cancel").stdout, r"cancelled: [1-9]")
+        check_restored()
+
+        with lab.slow_run("--dead-broker-seconds", "1") as run:
+            lab.nodes[4].kill()
+            errors = run.communicate(timeout=2 * PATIENCE)[1]
+        self.assertRegex(errors, r"(?s)Waiting for broker 4.*The moves onto it are cancelled")
+        self.assertEqual(run.returncode, 1)
+        check_restored()
+
+        lab.reassign({1: [2, 4]})
+        poll("the move", lambda: 4 in lab.placements()[1].replicas)
+        self.assertIn("other tools, which go on: 1", lab.balance("--cancel").stdout)
+        self.assertIn("that the drain cancels: 1", lab.balance("--drain", "4").stdout)
+        self.assertIn("onto broker 4 cancelled: 1", lab.balance("--drain", "4", "--execute").stderr)
+        poll("the end of the move", lambda: all(4 not in each.replicas for each in lab.placements()))
+        self.assertEqual(lab.lost_records(), [])
+
+    def test_the_replicas_of_a_failed_directory_are_replaced(self):
+        lab = Lab(self.folder, BINARY, extra={"highwater.auto.balance.interval.ms": "500", "highwater.auto.balance.max.disk.percent": "100",
+                                              "highwater.auto.balance.dead.broker.ms": "1000"})
+        failing = {number: lab.add_directory(number) for number in (1, 3)}
+        self.enterContext(lab)
+        lab.create_topic(TOPIC, [[2, 1 + 2 * (index % 2)] for index in range(16)])
+        poll("the topic", lab.placements)
+        lab.start_load(0.02)
+
+        def fail_directory(number):
+            lost = poll("a replica there", lambda: [int(path.name.rpartition("-")[2]) for path in failing[number].glob(f"{TOPIC}-*[0-9]")])
+            failing[number].rename(f"{failing[number]}.gone")
+            failing[number].touch()
+            lab.create_topic(f"probe-{number}", [[number]] * 8)
+            poll("offline replicas", lambda: f"Offline replicas on broker {number}" in lab.balance().stdout
+                 and all(number not in lab.placements()[index].in_sync for index in lost))
+
+        def is_replicated():
+            return all(len(each.in_sync) == len(each.replicas) == 2 for each in lab.placements())
+
+        fail_directory(1)
+        lab.balance("--execute")
+        poll("the replacement by the command", is_replicated)
+        fail_directory(3)
+        lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "highwater.auto.balance=full")
+        poll("the replacement by the controller", is_replicated)
+        self.assertEqual(lab.lost_records(), [])
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from collections import Counter
+from contextlib import contextmanager
 from pathlib import Path
 
 from clusters import CONTROLLER, Cluster, placements_on
@@ -60,6 +61,25 @@ class Lab(Cluster):
     def balance(self, *words, status=0):
         # However full the disk of this machine is.
         return self.tool("balance", "--max-disk-percent", "100", "--sample-seconds", "0", *words, status=status)
+
+    @contextmanager
+    def slow_run(self, *words):
+        """`balance --execute` from the time when its moves onto broker 4 have begun. It is killed at the end."""
+        command = [self.binary, "balance", "-b", self.nodes[2].bootstrap, "--execute", "--throttle", "1024", "--max-disk-percent", "100",
+                   "--sample-seconds", "0", *words]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+            try:
+                poll("moves", lambda: any(4 in each.replicas for each in self.placements()))
+                yield run
+            finally:
+                run.kill()
+
+    def add_directory(self, number):
+        """A second log directory, before the node is formatted."""
+        node = self.nodes[number]
+        config, directory = Path(node.config), Path(f"{node.data}-second")
+        config.write_text(config.read_text(encoding="utf-8").replace(f"log.dirs={node.data}\n", f"log.dirs={node.data},{directory}\n"), encoding="utf-8")
+        return directory
 
     def plan(self, *words):
         return json.loads(self.balance("--output", "json", *words).stdout)

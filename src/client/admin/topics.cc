@@ -29,8 +29,8 @@ void add_topic(TopicDescriptions& topics, const auto& topic) {
   if (const Status status = status_of(topic); !status) entry = std::unexpected(status.error());
   if (!entry) return;
   for (const auto& one : topic.partitions) {
-    PartitionDescription partition{one.partition_index, one.leader_id, one.leader_epoch, one.replica_nodes,
-                                   one.isr_nodes};
+    PartitionDescription partition{one.partition_index, one.leader_id, one.leader_epoch,
+                                   one.replica_nodes,   one.isr_nodes, one.offline_replicas};
     if constexpr (requires { one.last_known_elr; }) {
       partition.eligible = one.eligible_leader_replicas.value_or(Replicas{});
       partition.last_known_eligible = one.last_known_elr.value_or(Replicas{});

@@ -16,6 +16,7 @@ struct PartitionDescription {
   Epoch leader_epoch = no_epoch;
   Replicas replicas;
   Replicas isr;
+  Replicas offline;  // on brokers that are down, or in directories that are offline
   // Only from describe_topics(), and only from brokers with KIP-966.
   std::optional<Replicas> eligible;
   std::optional<Replicas> last_known_eligible;

@@ -11,11 +11,15 @@ namespace highwater::balance {
 
 namespace {
 
-// Until the brokers' metadata shows what the controller has done.
-constexpr Duration metadata_delay_max = Duration::from_seconds(15);
 constexpr std::size_t elections_per_request = 1000;
 
 admin::Partition key_of(const PartitionName& name) { return {name.topic, name.index}; }
+
+admin::Client without_retries(admin::Client client) {
+  client.options.retries = 0;
+  client.listener = nullptr;
+  return client;
+}
 
 std::set<std::string> topics_of(const std::vector<Move>& moves) {
   std::set<std::string> topics;
@@ -24,18 +28,21 @@ std::set<std::string> topics_of(const std::vector<Move>& moves) {
 }
 
 std::unexpected<admin::Error> changed_by_others(const PartitionName& partition) {
-  return std::unexpected(admin::Error{
-      .cause = client::ClientError::of(api::ErrorCode::invalid_replica_assignment),
-      .message =
-          fmt::format("Somebody else has changed or cancelled the assignment of {}; make a new plan", partition.text()),
-      .is_final = true});
+  return final_error(
+      fmt::format("Somebody else has changed or cancelled the assignment of {}; make a new plan", partition.text()));
+}
+
+std::unexpected<admin::Error> no_room(const Move& move, const std::map<NodeId, std::int64_t>& rooms) {
+  const NodeId broker = std::ranges::min(move.added(), {}, [&](NodeId id) { return rooms.at(id); });
+  return final_error(
+      fmt::format("A disk of broker {} could pass the limit with {} ({}), so no more is moved; make a new plan", broker,
+                  move.partition.text(), bytes_text(move.bytes)));
 }
 
 }  // namespace
 
 io::Task<std::map<PartitionName, std::int64_t>> bytes_arrived(admin::Client client, std::vector<Move> moves) {
-  client.options.retries = 0;
-  client.listener = nullptr;
+  client = without_retries(client);
   std::map<NodeId, admin::Partitions> by_destination;
   for (const Move& move : moves)
     for (const NodeId id : move.added()) by_destination[id].insert(key_of(move.partition));
@@ -61,8 +68,12 @@ io::Task<admin::Results<NodeId>> cordon_leaving_brokers(admin::Client client, co
   co_return results;
 }
 
-Execution::Execution(admin::Client client, const Plan& plan, std::int64_t throttle)
-    : client_(client), throttle_(throttle), remaining_(plan.moves) {
+Execution::Execution(admin::Client client, const Plan& plan, std::int64_t throttle, Duration dead_after)
+    : client_(client),
+      throttle_(throttle),
+      disk_percent_max_(plan.disk_percent_max),
+      absences_(dead_after),
+      remaining_(plan.moves) {
   for (const PartitionName& partition : plan.elections) elections_.insert(key_of(partition));
   finished_.moves = plan.moves.size();
   finished_.bytes = plan.bytes_to_copy();
@@ -70,10 +81,12 @@ Execution::Execution(admin::Client client, const Plan& plan, std::int64_t thrott
 }
 
 io::Task<admin::Result<bool>> Execution::step() {
-  const auto running = co_await admin::list_reassignments(client_);
+  const auto running = co_await running_moves(client_);
   if (!running) co_return std::unexpected(running.error());
   if (!running->empty()) {
     co_await measure(*running);
+    const admin::Status watched = co_await watch_destinations(*running);
+    if (!watched) co_return std::unexpected(watched.error());
     co_return false;
   }
   admin::Status status = co_await release();
@@ -82,26 +95,53 @@ io::Task<admin::Result<bool>> Execution::step() {
   if (!arrived || !*arrived) co_return arrived;
   status = co_await elect();
   const bool is_complete = remaining_.empty();
+  if (status && is_complete) status = ending_;
   if (status && !is_complete) status = co_await start_batch();
   if (!status) co_return std::unexpected(status.error());
   co_return is_complete;
 }
 
-io::Task<void> Execution::measure(const admin::Reassignments& running) {
+io::Task<void> Execution::measure(const RunningMoves& running) {
+  std::map<PartitionName, const RunningMove*> by_name;
+  for (const RunningMove& each : running) by_name[each.move.partition] = &each;
   Progress now = finished_;
+  now.awaited = running.size();
+  now.unavailable = unavailable_destinations(running);
   std::vector<Move> copying;
   for (const Move& move : batch_) {
-    if (running.contains(key_of(move.partition))) {
-      copying.push_back(move);
-    } else {
+    if (const auto found = by_name.find(move.partition); found != by_name.end()) {
+      --now.awaited;
+      if (found->second->unavailable.empty()) copying.push_back(move);
+    } else if (!cancelled_.contains(move.partition)) {
       ++now.moves_done;
       now.bytes_done += move.bytes_to_copy();
     }
   }
   auto arrived = co_await bytes_arrived(client_, copying);
   for (const Move& move : copying) now.bytes_done += std::min(arrived[move.partition], move.bytes_to_copy());
-  now.awaited = running.size() - copying.size();
   progress_ = now;
+}
+
+std::unexpected<admin::Error> Execution::dead_destination(NodeId broker, std::string_view consequence) const {
+  return final_error(fmt::format("Broker {} has been down, or its new replicas offline, for {} s. {}", broker,
+                                 absences_.dead_after().ms() / 1000, consequence));
+}
+
+io::Task<admin::Status> Execution::watch_destinations(const RunningMoves& running) {
+  const auto dead = absences_.update(progress_.unavailable, client_.cluster->reactor().now());
+  if (!dead) co_return admin::Status();
+  RunningMoves own;
+  for (const RunningMove& each : running) {
+    if (!names(each.unavailable, *dead)) continue;
+    const auto planned = std::ranges::find(batch_, each.move.partition, &Move::partition);
+    if (planned != batch_.end() && planned->to == each.move.to) own.push_back(each);
+  }
+  if (own.empty()) co_return dead_destination(*dead, "Reassignments of others wait for it. Start or drain the broker");
+  for (const RunningMove& each : own) cancelled_.insert(each.move.partition);
+  remaining_.clear();
+  ending_ = dead_destination(*dead, "The moves onto it are cancelled. Start or drain the broker, then make a new plan");
+  auto status = co_await cancel_moves(client_, std::move(own));
+  co_return status;
 }
 
 io::Task<admin::Status> Execution::edit(ConfigEdits edits) {
@@ -151,11 +191,12 @@ io::Task<admin::Result<bool>> Execution::batch_has_arrived() {
   if (!batch_ended_) batch_ended_ = now;
   for (const Move& move : batch_) {
     const auto found = assignments->find(move.partition);
-    if (found == assignments->end() || found->second == move.to) continue;
+    if (found == assignments->end() || found->second == move.to || cancelled_.contains(move.partition)) continue;
     if (now - *batch_ended_ < metadata_delay_max) co_return false;
     co_return changed_by_others(move.partition);
   }
   for (const Move& move : std::exchange(batch_, {})) {
+    if (cancelled_.contains(move.partition)) continue;
     elections_.insert(key_of(move.partition));
     ++finished_.moves_done;
     finished_.bytes_done += move.bytes_to_copy();
@@ -164,8 +205,29 @@ io::Task<admin::Result<bool>> Execution::batch_has_arrived() {
   co_return true;
 }
 
+// A destination that does not respond is unavailable, and missing in the result.
+io::Task<std::map<NodeId, std::int64_t>> Execution::measure_rooms() {
+  std::map<NodeId, admin::Partitions> destinations;
+  for (const Move& move : remaining_)
+    for (const NodeId id : move.added())
+      if (!destinations.contains(id)) destinations[id] = {key_of(move.partition)};
+  std::map<NodeId, std::int64_t> rooms;
+  const admin::Client client = without_retries(client_);
+  for (const auto& [id, one_partition] : destinations) {
+    const auto report = co_await report_disks(client, id, one_partition);
+    if (report) rooms[id] = certain_room(report->disks, disk_percent_max_);
+    if (!report) progress_.unavailable.push_back(id);
+  }
+  co_return rooms;
+}
+
 io::Task<admin::Status> Execution::start_batch() {
-  batch_ = take_batch(remaining_, throttle_);
+  const std::map<NodeId, std::int64_t> rooms = co_await measure_rooms();
+  if (const auto dead = absences_.update(progress_.unavailable, client_.cluster->reactor().now()))
+    co_return dead_destination(*dead, "No more is moved. Start or drain the broker, then make a new plan");
+  if (!progress_.unavailable.empty()) co_return admin::Status();
+  batch_ = take_batch(remaining_, throttle_, rooms);
+  if (batch_.empty()) co_return no_room(remaining_[0], rooms);
   batch_ended_.reset();
   const auto assignments = co_await read_assignments();
   if (!assignments) co_return std::unexpected(assignments.error());

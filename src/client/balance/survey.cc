@@ -4,9 +4,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "client/admin/call.h"
-#include "client/admin/topics.h"
 #include "protocol/messages/describe_log_dirs_request.h"
 #include "protocol/messages/describe_log_dirs_response.h"
 
@@ -29,13 +29,15 @@ Cluster cluster_of(const admin::Metadata& metadata, const admin::Reassignments& 
   Cluster cluster;
   for (const admin::Node& node : metadata.brokers)
     cluster.brokers.push_back({.id = node.id, .rack = node.rack.value_or("")});
+  const std::set<NodeId> live = live_brokers(metadata);
   for (const auto& [name, topic] : metadata.topics) {
     if (!topic) continue;
     for (const admin::PartitionDescription& each : topic->partitions) {
-      Partition& partition = cluster.partitions.emplace_back();
-      partition = {{name, each.index}, each.replicas, each.isr, each.leader};
+      Partition& partition = cluster.partitions.emplace_back(partition_of(name, each, live));
       if (const auto found = running.find({name, each.index}); found != running.end()) {
-        partition.replicas = move_of(found->first, found->second).to;
+        Move move = move_of(found->first, found->second);
+        partition.origin = std::move(move.from);
+        partition.replicas = std::move(move.to);
         partition.mobility = Mobility::moving;
       }
     }
@@ -43,12 +45,37 @@ Cluster cluster_of(const admin::Metadata& metadata, const admin::Reassignments& 
   return cluster;
 }
 
+// The others are damaged or on a disk that has stalled, and their brokers restore them.
+void give_up_offline_replicas(Cluster& cluster, const DiskReports& reports) {
+  constexpr std::int32_t full_percent = 99;
+  for (Partition& partition : cluster.partitions) {
+    for (OfflineReplica& replica : partition.offline) {
+      const DiskReport& report = reports.at(replica.broker);
+      const DiskReport::Log log = report.log_of(partition.name);
+      replica.is_given_up = log.bytes < 0 ? report.has_failed_directory : report.disks[log.disk].room(full_percent) < 0;
+    }
+  }
+}
+
+// Returns how many.
+std::size_t revert_moves_onto(Cluster& cluster, const std::set<NodeId>& brokers) {
+  std::size_t reverted = 0;
+  for (Partition& partition : cluster.partitions) {
+    const auto is_destination = [&](NodeId id) { return brokers.contains(id) && !names(partition.origin, id); };
+    if (!partition.can_cancel_move() || std::ranges::none_of(partition.replicas, is_destination)) continue;
+    partition.replicas = std::exchange(partition.origin, {});
+    partition.mobility = Mobility::free;
+    ++reverted;
+  }
+  return reverted;
+}
+
 // ACLs may hide topics from Metadata, but not their logs from DescribeLogDirs.
 std::size_t count_hidden_topics(const admin::Metadata& metadata, const DiskReports& reports) {
   std::set<std::string_view> hidden;
   for (const auto& [broker, report] : reports)
-    for (const auto& [topic, sizes] : report.sizes)
-      if (!sizes.empty() && !metadata.topics.contains(topic)) hidden.insert(topic);
+    for (const auto& [topic, logs] : report.logs)
+      if (!logs.empty() && !metadata.topics.contains(topic)) hidden.insert(topic);
   return hidden.size();
 }
 
@@ -82,6 +109,26 @@ Move move_of(const admin::Partition& partition, const admin::Reassignment& reass
   return move;
 }
 
+std::set<NodeId> live_brokers(const admin::Metadata& metadata) {
+  std::set<NodeId> live;
+  for (const admin::Node& node : metadata.brokers) live.insert(node.id);
+  return live;
+}
+
+Partition partition_of(const std::string& topic, const admin::PartitionDescription& described,
+                       const std::set<NodeId>& live) {
+  Partition partition{{topic, described.index}, described.replicas, described.isr, described.leader};
+  for (const NodeId id : described.offline)
+    if (live.contains(id)) partition.offline.push_back({id});
+  return partition;
+}
+
+std::unexpected<admin::Error> final_error(std::string message) {
+  return std::unexpected(admin::Error{.cause = client::ClientError::of(api::ErrorCode::invalid_replica_assignment),
+                                      .message = std::move(message),
+                                      .is_final = true});
+}
+
 io::Task<admin::Result<DiskReport>> report_disks(admin::Client client, NodeId broker, admin::Partitions partitions) {
   messages::DescribeLogDirsRequest request;
   if (partitions.empty()) request.topics.reset();
@@ -112,6 +159,7 @@ io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample) {
   Cluster cluster = cluster_of(*metadata, *running);
   cluster.hidden_topics = count_hidden_topics(*metadata, *latest);
   apply_reports(cluster, *latest, *earlier);
+  give_up_offline_replicas(cluster, *latest);
   co_return cluster;
 }
 
@@ -129,7 +177,9 @@ Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, s
       return failure(fmt::format("Broker {} is not running and has no replicas, so there is nothing to drain.", id));
     }
   }
+  const std::size_t reverted = revert_moves_onto(cluster, drained);
   Result<Plan> plan = make_plan(cluster, disk_percent_max);
+  if (plan && reverted > 0) plan->notes.push_back(fmt::format("Reassignments that the drain cancels: {}.", reverted));
   if (!plan || plan->obstacle.empty()) return plan;
   return failure(fmt::format("Broker{} {} cannot be drained: {}. Nothing was moved.", drained.size() == 1 ? "" : "s",
                              fmt::join(drained, ", "), plan->obstacle));

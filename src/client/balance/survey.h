@@ -2,8 +2,10 @@
 #pragma once
 
 #include <set>
+#include <string>
 
 #include "client/admin/replicas.h"
+#include "client/admin/topics.h"
 #include "foundation/json/json.h"
 #include "machines/balance/disk_report.h"
 #include "machines/balance/planner.h"
@@ -16,10 +18,11 @@ namespace admin = client::admin;
 io::Task<admin::Result<DiskReport>> report_disks(admin::Client client, NodeId broker, admin::Partitions partitions);
 
 // Measures the traffic for the time of `sample`; not at all if that is zero. Fails if a running broker does not report
-// its logs, because a plan would take it for down.
+// its logs, because a plan would take it for down. Offline replicas are given up if their directory has failed or is
+// full.
 io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample);
 
-// Fails with the reason if the brokers in `drained` cannot be emptied.
+// Fails with the reason if the brokers in `drained` cannot be emptied. Reassignments onto them count as cancelled.
 Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, std::int32_t disk_percent_max);
 
 // Its "partitions" are in the format of kafka-reassign-partitions, and at most `moves_max`.
@@ -27,5 +30,12 @@ Json to_json(const Plan& plan, std::size_t moves_max = SIZE_MAX);
 
 // The assignment that a reassignment started from, and its target.
 Move move_of(const admin::Partition& partition, const admin::Reassignment& reassignment);
+
+std::set<NodeId> live_brokers(const admin::Metadata& metadata);
+Partition partition_of(const std::string& topic, const admin::PartitionDescription& described,
+                       const std::set<NodeId>& live);
+
+// An error that balancing itself has found, and that no retry helps against.
+std::unexpected<admin::Error> final_error(std::string message);
 
 }  // namespace highwater::balance

@@ -133,8 +133,8 @@ class AutoBalanceDriver {
     if (!batch.elections.empty())
       deps_.log.info("Electing the preferred leaders of {} partitions", batch.elections.size());
     if (!batch.cancellations.empty())
-      deps_.log.warn("Cancelled {} reassignments that made no progress, such as that of {}", batch.cancellations.size(),
-                     batch.cancellations[0].text());
+      deps_.log.warn("Cancelled {} reassignments, such as that of {}, which {}", batch.cancellations.size(),
+                     batch.cancellations[0].text(), batch.cancellation_cause);
   }
 
   io::Task<void> survey() {

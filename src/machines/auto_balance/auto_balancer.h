@@ -27,6 +27,7 @@ struct Batch {
   std::vector<Move> moves;
   std::vector<PartitionName> elections;
   std::vector<PartitionName> cancellations;
+  std::string cancellation_cause;  // of the first
   std::int64_t throttle = 0;
   std::size_t moves_left = 0;         // of the plan, after this batch
   std::vector<std::string> warnings;  // those that the previous plan did not have
@@ -54,7 +55,8 @@ class AutoBalancer {
     bool is_up = false;
     bool is_cordoned = false;
     bool is_dead = false;
-    Instant since;  // of is_up
+    Instant since;                // of is_up
+    std::size_t directories = 0;  // that are online
   };
   struct Assignment {
     Replicas replicas;
@@ -67,13 +69,20 @@ class AutoBalancer {
   };
 
   void follow_brokers(const Snapshot& snapshot);
+  void follow_offline_replicas(const Snapshot& snapshot);
+  Partition partition_of(const Snapshot& snapshot, PartitionName name, const metadata::PartitionImage& image) const;
   Cluster cluster_of(const Snapshot& snapshot);
+  void warn(std::vector<std::string> warnings, Batch& batch);
+  void cancel_moves_onto_dead_brokers(const Snapshot& snapshot, Batch& batch);
   void plan_batch(const Snapshot& snapshot, const DiskReports& reports, Batch& batch);
   void cancel_if_stalled(const Snapshot& snapshot, const DiskReports& reports, Batch& batch);
 
   std::map<NodeId, BrokerState> brokers_;
   // As last planned or seen. An assignment that differs from this was made manually.
   std::map<std::string, std::vector<Assignment>> assignments_;
+  // Replicas that have been offline, on a running broker, in every survey since then.
+  std::map<PartitionName, std::map<NodeId, Instant>> offline_since_;
+  std::map<NodeId, Instant> avoided_until_;
   DiskReports earlier_;
   Instant next_survey_ = Instant::never();
   Instant paused_until_;  // after manual reassignments

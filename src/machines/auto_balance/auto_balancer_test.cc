@@ -40,6 +40,7 @@ struct Lab {
       const Batch batch = balancer.decide(seen, reports());
       world.apply(batch_records(world.controller, *seen.image, batch).value());
       balancer.on_started(batch);
+      for (const std::string& warning : batch.warnings) warnings += warning;
     }
   }
   void finish_copies() {
@@ -62,6 +63,20 @@ struct Lab {
     request.topics.push_back({wire::Text(std::string("t")), {{index, target}}});
     REQUIRE(world.take(world.controller.alter_reassignments(request)).responses[0].partitions[0].error_code == 0);
   }
+  // As the controller records a replica in a lost directory, or its return.
+  void set_offline(std::int32_t index, NodeId id, bool is_offline) {
+    const metadata::PartitionImage partition = world.partition("t", index);
+    messages::PartitionChangeRecord change;
+    change.topic_id = world.image->find_topic("t")->id;
+    change.partition_id = index;
+    change.directories = partition.directories;
+    const auto place = static_cast<std::size_t>(std::ranges::find(partition.replicas, id) - partition.replicas.begin());
+    change.directories->at(place) = is_offline ? metadata::lost_directory : controller::world::directory_of(id);
+    change.isr = partition.isr;
+    std::erase(*change.isr, id);
+    if (!is_offline) change.isr->push_back(id);
+    world.apply({{change, 2}});
+  }
   std::int64_t replicas_on(NodeId id) const {
     std::int64_t count = 0;
     for (std::int32_t i = 0; i < partitions; ++i) count += std::ranges::count(world.partition("t", i).replicas, id);
@@ -76,6 +91,7 @@ struct Lab {
   AutoBalancer balancer;
   AutoSettings settings{true, Duration::from_seconds(5), Duration::from_seconds(60), 1 << 20, 90};
   bool copies = true;
+  std::string warnings;
 };
 
 TEST_CASE("a new broker is filled under a throttle, which the next controller removes") {
@@ -145,6 +161,46 @@ TEST_CASE("moves to a broker that dies are cancelled") {
   lab.run(80);
   CHECK(lab.replicas_on(4) == 0);
   CHECK_FALSE(lab.is_throttled());
+}
+
+TEST_CASE("a manual move to a broker that dies is cancelled too, and the broker is named") {
+  Lab lab;
+  lab.copies = false;
+  lab.world.join(4);
+  lab.reassign(0, {4, lab.world.partition("t").leader});
+  lab.world.beat(4, World::Wish::stay_fenced);
+  lab.run(50);
+  CHECK(lab.replicas_on(4) == 1);
+  CHECK(lab.warnings.contains("Reassignments wait for broker 4, which is down."));
+  lab.run(20);
+  CHECK(lab.replicas_on(4) == 0);
+}
+
+TEST_CASE("a destination whose new replicas stay offline loses its moves, and gets no others for a while") {
+  Lab lab;
+  lab.copies = false;
+  lab.world.join(4);
+  lab.run(10);
+  for (const PartitionName& name : reassigning_partitions(lab.world.controller)) lab.set_offline(name.index, 4, true);
+  lab.run(100);
+  CHECK(lab.replicas_on(4) == 0);
+  CHECK(lab.warnings.contains("broker 4, whose new replicas are offline"));
+  lab.copies = true;
+  lab.run(60);
+  CHECK(lab.replicas_on(4) == 6);
+}
+
+TEST_CASE("an offline replica is replaced only when it stays offline") {
+  Lab lab;
+  lab.run(10);
+  const NodeId follower = lab.world.partition("t").replicas[1];
+  for (const bool is_offline : {true, false, true}) {
+    lab.set_offline(0, follower, is_offline);
+    lab.run(is_offline ? 55 : 6);
+    REQUIRE(names(lab.world.partition("t").replicas, follower));
+  }
+  lab.run(12);
+  CHECK_FALSE(names(lab.world.partition("t").replicas, follower));
 }
 
 TEST_CASE("a cordoned broker is not filled, and nothing is while the key is off") {

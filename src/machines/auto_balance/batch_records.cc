@@ -49,13 +49,13 @@ Result<void> add_config_records(const controller::Controller& controller, const 
   return outcome;
 }
 
-// A cancellation also depends on who is in sync.
+// A cancellation also depends on who is in sync. A replica that has gone offline must stay, one that is back may.
 bool is_unchanged(const metadata::MetadataImage& now, const metadata::MetadataImage& then, const PartitionName& name) {
   const TopicPartition id{then.find_topic(name.topic)->id, name.index};
   const metadata::PartitionImage* partition = now.find_partition(id);
   const metadata::PartitionImage& planned = *then.find_partition(id);
   return partition != nullptr && partition->replicas == planned.replicas && partition->adding == planned.adding &&
-         (planned.adding.empty() || partition->isr == planned.isr);
+         partition->directories == planned.directories && (planned.adding.empty() || partition->isr == planned.isr);
 }
 
 }  // namespace

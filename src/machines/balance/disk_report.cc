@@ -8,41 +8,55 @@ namespace highwater::balance {
 
 namespace {
 
-// Bounds for numbers from a peer, so that sums cannot overflow: 16 TiB for a log, 16 PiB for a directory's disk.
+// Bounds a number from a peer, so that sums cannot overflow: 16 TiB.
 constexpr std::int64_t log_bytes_max = std::int64_t{1} << 44;
-constexpr std::int64_t disk_bytes_max = std::int64_t{1} << 54;
 
-void add_space(std::int64_t& sum, std::int64_t bytes) {
-  sum = std::min(std::max<std::int64_t>(sum, 0) + std::min(bytes, disk_bytes_max), disk_bytes_max);
+void apply_logs(Partition& partition, const DiskReports& reports) {
+  for (const NodeId id : partition.isr) {
+    const auto report = reports.find(id);
+    if (report == reports.end()) continue;
+    partition.bytes = std::max(partition.bytes, report->second.size_of(partition.name));
+  }
+  for (const NodeId id : partition.replicas) {
+    const auto report = reports.find(id);
+    if (report == reports.end() || report->second.disks.size() < 2) continue;
+    if (const std::size_t disk = report->second.log_of(partition.name).disk; disk > 0)
+      partition.disks.emplace_back(id, disk);
+  }
+  for (OfflineReplica& replica : partition.offline)
+    if (const auto report = reports.find(replica.broker); report != reports.end())
+      replica.bytes = report->second.size_of(partition.name);
 }
 
 }  // namespace
 
-std::int64_t DiskReport::size_of(const PartitionName& partition) const {
-  const auto topic = sizes.find(partition.topic);
-  if (topic == sizes.end()) return -1;
+DiskReport::Log DiskReport::log_of(const PartitionName& partition) const {
+  const auto topic = logs.find(partition.topic);
+  if (topic == logs.end()) return {};
   const auto log = topic->second.find(partition.index);
-  return log == topic->second.end() ? -1 : log->second;
+  return log == topic->second.end() ? Log() : log->second;
 }
 
 DiskReport read_disk_report(const messages::DescribeLogDirsResponse& response, Instant now) {
   DiskReport report;
   report.time = now;
-  report.is_cordoned = true;
   for (const auto& directory : response.results) {
-    if (directory.error_code != 0) continue;
+    if (directory.error_code != 0) {
+      report.has_failed_directory = true;
+      continue;
+    }
     for (const auto& topic : directory.topics) {
-      auto& sizes = report.sizes[topic.name.str()];
+      auto& logs = report.logs[topic.name.str()];
       for (const auto& log : topic.partitions)
         if (!log.is_future_key)
-          sizes[log.partition_index] = std::clamp<std::int64_t>(log.partition_size, 0, log_bytes_max);
+          logs[log.partition_index] = {std::clamp<std::int64_t>(log.partition_size, 0, log_bytes_max),
+                                       report.disks.size()};
     }
-    if (directory.is_cordoned) continue;
-    report.is_cordoned = false;
-    if (directory.total_bytes < 0 || directory.usable_bytes < 0) continue;
-    add_space(report.total_bytes, directory.total_bytes);
-    add_space(report.usable_bytes, directory.usable_bytes);
+    report.disks.push_back({directory.log_dir.str(), directory.is_cordoned,
+                            std::min(directory.total_bytes, disk_bytes_max),
+                            std::min(directory.usable_bytes, disk_bytes_max)});
   }
+  report.is_cordoned = std::ranges::all_of(report.disks, &Disk::is_cordoned);
   return report;
 }
 
@@ -52,13 +66,10 @@ void apply_reports(Cluster& cluster, const DiskReports& latest, const DiskReport
     broker.is_up = broker.is_up && report != latest.end();
     if (!broker.is_up) continue;
     broker.is_cordoned = broker.is_cordoned || report->second.is_cordoned;
-    broker.total_bytes = report->second.total_bytes;
-    broker.usable_bytes = report->second.usable_bytes;
+    broker.disks = report->second.disks;
   }
   for (Partition& partition : cluster.partitions) {
-    for (const NodeId id : partition.isr)
-      if (const auto report = latest.find(id); report != latest.end())
-        partition.bytes = std::max(partition.bytes, report->second.size_of(partition.name));
+    apply_logs(partition, latest);
     // Followers may have been catching up, so only the leader's growth is traffic.
     const auto now = latest.find(partition.leader), then = earlier.find(partition.leader);
     if (now == latest.end() || then == earlier.end()) continue;

@@ -1,9 +1,11 @@
 // Sizes and traffic, from DescribeLogDirs. A partition's traffic is the growth of its logs between two samples.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "foundation/base/time.h"
 #include "machines/balance/cluster.h"
@@ -13,14 +15,19 @@ namespace highwater::balance {
 
 // Of one broker.
 struct DiskReport {
+  struct Log {
+    std::int64_t bytes = -1;
+    std::size_t disk = 0;  // position in `disks`
+  };
   Instant time;
   bool is_cordoned = false;  // as in Broker
-  std::int64_t total_bytes = -1;
-  std::int64_t usable_bytes = -1;
-  std::map<std::string, std::map<std::int32_t, std::int64_t>, std::less<>> sizes;  // by topic and partition
+  bool has_failed_directory = false;
+  std::vector<Disk> disks;
+  std::map<std::string, std::map<std::int32_t, Log>, std::less<>> logs;  // by topic and partition
 
+  Log log_of(const PartitionName& partition) const;
   // -1 without such a log.
-  std::int64_t size_of(const PartitionName& partition) const;
+  std::int64_t size_of(const PartitionName& partition) const { return log_of(partition).bytes; }
 };
 using DiskReports = std::map<NodeId, DiskReport>;
 

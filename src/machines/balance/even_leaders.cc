@@ -109,39 +109,70 @@ std::map<BrokerIndex, Shared> shared_partitions(Layout& layout, BrokerIndex busy
   return shared;
 }
 
+// The partitions that a quiet broker can give to a busy one, the quietest first.
+class Counterparts {
+ public:
+  Counterparts(const Layout& layout, BrokerIndex busy, BrokerIndex quiet, Shared& shared)
+      : layout_(layout), busy_(busy), quiet_(quiet) {
+    std::ranges::sort(shared.followed, std::greater{});
+    for (const auto& [traffic, index] : shared.followed) {
+      all_.push_back(index);
+      by_topic_[layout.topic_of(index)].push_back(index);
+    }
+  }
+
+  // The exchange must make no topic less even.
+  std::optional<PartitionIndex> find(PartitionIndex given) {
+    std::vector<PartitionIndex>& same = by_topic_[layout_.topic_of(given)];
+    while (!same.empty() && layout_.leader(same.back()) != quiet_) same.pop_back();
+    while (!all_.empty() && (layout_.leader(all_.back()) != quiet_ || !leads_more(all_.back(), quiet_, busy_)))
+      all_.pop_back();
+    const auto traffic = [&](PartitionIndex index) { return layout_.partition(index).traffic; };
+    if (!all_.empty() && leads_more(given, busy_, quiet_) &&
+        (same.empty() || traffic(all_.back()) < traffic(same.back())))
+      return all_.back();
+    return same.empty() ? std::nullopt : std::optional(same.back());
+  }
+
+ private:
+  bool leads_more(PartitionIndex index, BrokerIndex broker, BrokerIndex other) const {
+    const TopicIndex topic = layout_.topic_of(index);
+    return layout_.share(topic, broker).leaders > layout_.share(topic, other).leaders;
+  }
+
+  const Layout& layout_;
+  BrokerIndex busy_;
+  BrokerIndex quiet_;
+  std::vector<PartitionIndex> all_;  // the next one last
+  std::map<TopicIndex, std::vector<PartitionIndex>> by_topic_;
+};
+
 // Exchanges busy partitions for quiet ones, so that the counts stay.
 bool exchange_leaders(Layout& layout, BrokerIndex busy, BrokerIndex quiet, Shared& shared, double tolerated) {
   const auto gap = [&] { return layout.node(busy).load.leader_traffic - layout.node(quiet).load.leader_traffic; };
   if (gap() <= tolerated) return false;
   std::ranges::sort(shared.led, std::greater{});
-  std::ranges::sort(shared.followed);
-  std::size_t exchanged = 0;
+  Counterparts counterparts(layout, busy, quiet, shared);
+  bool changed = false;
   for (const auto& [traffic, index] : shared.led) {
-    if (exchanged == shared.followed.size() || gap() <= tolerated / 3) break;
-    const auto [other_traffic, other] = shared.followed[exchanged];
-    const double gain = traffic - other_traffic;
+    if (gap() <= tolerated / 3) break;
+    const std::optional<PartitionIndex> other = counterparts.find(index);
+    if (!other || layout.leader(index) != busy) continue;
+    const double gain = traffic - layout.partition(*other).traffic;
     // Partitions of similar traffic may be in the opposite order in the next sample.
-    if (gain <= traffic / 2 || gain < gap() / 1000) break;
-    if (layout.leader(index) != busy || gain > 0.75 * gap()) continue;
+    if (gain <= traffic / 2 || gain < gap() / 1000 || gain > 0.75 * gap()) continue;
     layout.lead(index, quiet);
-    layout.lead(other, busy);
-    ++exchanged;
+    layout.lead(*other, busy);
+    changed = true;
   }
-  return exchanged > 0;
-}
-
-double mean_over_open(Layout& layout, auto Load::* field) {
-  double sum = 0;
-  for (const Node& node : layout.nodes())
-    if (node.is_open) sum += static_cast<double>(node.load.*field);
-  return sum / static_cast<double>(std::max<std::size_t>(layout.ranking(Measure::bytes).size(), 1));
+  return changed;
 }
 
 }  // namespace
 
 void even_leader_counts(Layout& layout) {
   constexpr int passes_max = 8;
-  const double mean = mean_over_open(layout, &Load::leaders);
+  const double mean = layout.means().leaders;
   if (!Chains(layout).find(std::max<std::int64_t>(static_cast<std::int64_t>(tolerated_gap * mean) + 1, 2))) return;
   pass_to_followers(layout, mean);
   for (int pass = 0; pass < passes_max; ++pass)
@@ -149,13 +180,12 @@ void even_leader_counts(Layout& layout) {
   for (Chains chains(layout); layout.has_budget() && chains.find(2);) chains.apply();
 }
 
-void even_leader_traffic(Layout& layout) {
+bool even_leader_traffic(Layout& layout) {
   constexpr int rounds_max = 16;
   constexpr double tolerated_share = 0.3;  // traffic varies more than sizes do
-  const double tolerated = std::max(tolerated_share * mean_over_open(layout, &Load::leader_traffic), traffic_gap_min);
-  bool changed = true;
-  for (int round = 0; changed && round < rounds_max; ++round) {
-    changed = false;
+  const double tolerated = std::max(tolerated_share * layout.means().leader_traffic, traffic_gap_min);
+  for (int round = 0; round < rounds_max; ++round) {
+    bool changed = false;
     std::vector<std::pair<double, BrokerIndex>> brokers;
     for (const auto& [bytes, broker] : layout.ranking(Measure::bytes))
       brokers.emplace_back(layout.node(broker).load.leader_traffic, broker);
@@ -165,7 +195,9 @@ void even_leader_traffic(Layout& layout) {
       for (auto& [quiet, shared] : shared_partitions(layout, busy))
         changed = exchange_leaders(layout, busy, quiet, shared, tolerated) || changed;
     }
+    if (!changed) return round > 0;
   }
+  return true;
 }
 
 }  // namespace highwater::balance

@@ -15,9 +15,6 @@ namespace {
 constexpr double size_per_gap_max = 0.75;
 // Of the mean replica. Smaller ones serve to even out the counts.
 constexpr double negligible_share = 0.05;
-// A search on a larger broker ends after a sample, as soon as it has a candidate.
-constexpr std::size_t searched_fully_max = 256;
-constexpr std::size_t sample_size = 16;
 
 class Leveller {
  public:
@@ -99,7 +96,7 @@ class Leveller {
       if (!layout_.keeps_racks(index, from, to) || !layout_.is_adjustable(index, from)) continue;
       if (measure_ == Measure::replicas && !can_spare(size, donor.load)) continue;
       found.suits_rack = true;
-      if (layout_.holds(to, index) || receiver.room - receiver.reserve < layout_.partition(index).bytes) continue;
+      if (!layout_.may_take(to, index) || !layout_.has_room(to, index, Reserve::spared)) continue;
       if (measure_ == Measure::replicas && !can_bear(size, receiver.load)) continue;
       const double its_score = score(index, from, to);
       if (found.best && its_score >= best_score) continue;
@@ -133,9 +130,16 @@ class Leveller {
     double moved_before = 0;
     for (const Replica& replica : layout_.replicas(index))
       if (!layout_.held_at_start(replica.broker, index)) moved_before = 0.6;
-    if (measure_ == Measure::replicas) return copies_more ? size + 1 + moved_before : 0;
-    return size_error(size, donor, receiver) + 0.3 * traffic_error(partition, donor, receiver) +
+    const double crowding = topic_error(layout_.topic_of(index), from, to);
+    if (measure_ == Measure::replicas) return copies_more ? (size + 16) * std::exp2(crowding) + moved_before : 0;
+    return size_error(size, donor, receiver) + 0.3 * traffic_error(partition, donor, receiver) + crowding +
            (copies_more ? 1 + moved_before : 0);
+  }
+
+  // From -2 to 2. Negative if the move spreads the topic, which saves copies later.
+  double topic_error(TopicIndex topic, BrokerIndex from, BrokerIndex to) const {
+    const std::int32_t excess = layout_.share(topic, to).replicas + 1 - layout_.share(topic, from).replicas;
+    return std::clamp(excess / std::max(layout_.mean_share(topic).replicas, 1.0), -2.0, 2.0);
   }
 
   // The ideal size closes the gaps in bytes and in counts with the same number of moves. Whatever takes a broker past

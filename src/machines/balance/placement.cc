@@ -1,5 +1,5 @@
-// The necessary moves: off leaving brokers, into unused racks and off full disks. Each replica is given, and the
-// search is for its destination.
+// The necessary moves: off leaving brokers, away from offline directories, into unused racks and off full disks. Each
+// replica is given, and the search is for its destination.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -12,7 +12,6 @@ namespace highwater::balance {
 namespace {
 
 enum class Racks : std::uint8_t { unused, kept, any };
-enum class Reserve : std::uint8_t { used, spared };
 
 class Destinations {
  public:
@@ -35,7 +34,7 @@ class Destinations {
       int candidates = 0;
       for (const auto& [amount, to] : layout_.ranking(measure)) {
         layout_.count_steps(1);
-        if (!fits_racks(index, from, to, racks) || !has_room(index, to, reserve)) continue;
+        if (!fits_racks(index, from, to, racks) || !layout_.has_room(to, index, reserve)) continue;
         if (!best || cost(index, to) < cost(index, *best)) best = to;
         if (++candidates == candidates_per_measure) break;
       }
@@ -45,12 +44,12 @@ class Destinations {
   }
 
   bool fits_racks(PartitionIndex index, BrokerIndex from, BrokerIndex to, Racks racks) const {
-    if (layout_.holds(to, index)) return false;
+    if (!layout_.may_take(to, index)) return false;
     if (racks == Racks::unused) return !layout_.uses_rack(index, layout_.node(to).rack, from);
     return racks == Racks::any || layout_.keeps_racks(index, from, to);
   }
 
-  // How much the replica adds to the weighted squares of the broker's loads.
+  // How much the replica adds to the weighted squares of the broker's loads, and to its share of the topic.
   double cost(PartitionIndex index, BrokerIndex broker) const {
     const Partition& partition = layout_.partition(index);
     const Load& load = layout_.node(broker).load;
@@ -58,17 +57,16 @@ class Destinations {
     const auto term = [own](double total, double part, double mean) {
       return (total - own * part) * part / mean / mean;
     };
-    return 8 * term(static_cast<double>(load.bytes), static_cast<double>(partition.bytes), means_.byte_scale()) +
+    const TopicIndex topic = layout_.topic_of(index);
+    const double crowding =
+        (layout_.share(topic, broker).replicas - own) / std::max(layout_.mean_share(topic).replicas, 1.0);
+    return 0.2 * crowding / means_.replicas +
+           8 * term(static_cast<double>(load.bytes), static_cast<double>(partition.bytes), means_.byte_scale()) +
            term(static_cast<double>(load.replicas), 1, means_.replicas) +
            0.2 * term(load.traffic, partition.traffic, means_.traffic);
   }
 
  private:
-  bool has_room(PartitionIndex index, BrokerIndex broker, Reserve reserve) const {
-    const Node& node = layout_.node(broker);
-    return node.room - (reserve == Reserve::spared ? node.reserve : 0) >= layout_.partition(index).bytes;
-  }
-
   Layout& layout_;
   Means means_;
 };
@@ -79,11 +77,13 @@ std::vector<BrokerIndex> brokers_of(const Layout& layout, PartitionIndex index) 
   return brokers;
 }
 
-// A broker that is down protects against nothing, so its rack does not count.
+// A replica that is down or offline protects against nothing, so its rack does not count.
 std::size_t live_racks(const Layout& layout, PartitionIndex index) {
   std::set<std::uint32_t> racks;
-  for (const Replica& replica : layout.replicas(index))
-    if (layout.node(replica.broker).broker.is_up) racks.insert(layout.node(replica.broker).rack);
+  for (const Replica& replica : layout.replicas(index)) {
+    const Node& node = layout.node(replica.broker);
+    if (node.broker.is_up && layout.partition(index).offline_on(node.broker.id) == nullptr) racks.insert(node.rack);
+  }
   return racks.size();
 }
 
@@ -94,23 +94,64 @@ void sort_largest_first(const Layout& layout, std::vector<PartitionIndex>& parti
   });
 }
 
+enum class Offline : std::uint8_t { stay, go };
+
 class Evacuation {
  public:
-  explicit Evacuation(Layout& layout) : layout_(layout), destinations_(layout) {}
+  Evacuation(Layout& layout, Offline offline) : layout_(layout), destinations_(layout), offline_(offline) {}
 
-  // Moves all replicas of the partition that have to go, or none and says why.
-  std::string evacuate(PartitionIndex index) {
+  // Returns the first obstacle.
+  std::string evacuate_all(std::vector<PartitionIndex> partitions) {
+    sort_largest_first(layout_, partitions);
+    std::string first;
+    for (const PartitionIndex index : partitions) {
+      std::string obstacle = evacuate(index);
+      if (first.empty()) first = std::move(obstacle);
+    }
+    return first;
+  }
+
+ private:
+  // See Layout::is_adjustable() for the cordoned ones.
+  bool has_to_go(const Partition& partition, const Broker& broker) const {
+    const OfflineReplica* replica = partition.offline_on(broker.id);
+    return broker.is_leaving || broker.is_cordoned ||
+           (offline_ == Offline::go && replica != nullptr && replica->is_given_up);
+  }
+
+  // A reassignment deletes the logs of the replicas that go.
+  std::string reason_to_stay(PartitionIndex index) const {
     const Partition& partition = layout_.partition(index);
     const std::string name = partition.name.text();
     if (partition.mobility == Mobility::moving) return fmt::format("{} is being reassigned", name);
-    if (partition.leader == no_node) return fmt::format("{} has no leader to copy from", name);
-    const std::size_t racks_before = live_racks(layout_, index);
+    if (partition.leader == no_node || partition.offline_on(partition.leader) != nullptr)
+      return fmt::format("{} has no leader to copy from", name);
+    for (const Replica& replica : layout_.replicas(index)) {
+      const Broker& broker = layout_.node(replica.broker).broker;
+      const OfflineReplica* offline = partition.offline_on(broker.id);
+      if (offline == nullptr || !has_to_go(partition, broker)) continue;
+      if (!offline->is_given_up && !broker.is_leaving)
+        return fmt::format("the replica of {} on the cordoned broker {} is offline and may return", name, broker.id);
+      if (names(partition.isr, broker.id) || offline->bytes > partition.bytes)
+        return fmt::format(
+            "the offline replica of {} on broker {} may hold records that the leader lacks; if they are not needed, "
+            "move it with highwater reassign-partitions",
+            name, broker.id);
+    }
+    return {};
+  }
+
+  // Moves all replicas of the partition that have to go, or none and says why.
+  std::string evacuate(PartitionIndex index) {
+    std::string obstacle = reason_to_stay(index);
+    if (!obstacle.empty()) return obstacle;
+    const Partition& partition = layout_.partition(index);
+    if (!partition.offline.empty()) layout_.forbid_return(index);
+    const std::size_t racks_before = layout_.broker_without_rack() == no_node ? live_racks(layout_, index) : 0;
     std::vector<std::pair<BrokerIndex, BrokerIndex>> done;
-    std::string obstacle;
     bool lacked_room = false;
     for (const BrokerIndex from : brokers_of(layout_, index)) {
-      // See Layout::is_adjustable() for the cordoned ones.
-      if (!layout_.node(from).broker.is_leaving && !layout_.node(from).broker.is_cordoned) continue;
+      if (!has_to_go(partition, layout_.node(from).broker)) continue;
       auto to = destinations_.find(index, from, Racks::unused, Reserve::used);
       lacked_room = lacked_room || (!to && has_candidate(index, from, Racks::unused));
       if (!to) to = destinations_.find(index, from, Racks::any, Reserve::used);
@@ -126,14 +167,13 @@ class Evacuation {
                              : fmt::format(
                                    "the replicas of {} are in {} racks and would be in {}; add a broker to the "
                                    "rack first",
-                                   name, racks_before, racks);
+                                   partition.name.text(), racks_before, racks);
     }
     if (!obstacle.empty())
       for (const auto& [from, to] : done) layout_.move(index, to, from);
     return obstacle;
   }
 
- private:
   bool has_candidate(PartitionIndex index, BrokerIndex from, Racks racks) const {
     return std::ranges::any_of(layout_.ranking(Measure::bytes), [&](const auto& entry) {
       return destinations_.fits_racks(index, from, entry.second, racks);
@@ -144,13 +184,16 @@ class Evacuation {
                        bytes_text(partition.bytes));
   }
   std::string too_few_brokers(PartitionIndex index) const {
+    const Partition& partition = layout_.partition(index);
+    const auto is_other = [&](const auto& entry) { return !has_to_go(partition, layout_.node(entry.second).broker); };
     return fmt::format("{} has replication factor {}, and the number of other brokers that accept replicas is {}",
-                       layout_.partition(index).name.text(), layout_.replicas(index).size(),
-                       layout_.ranking(Measure::bytes).size());
+                       partition.name.text(), layout_.replicas(index).size(),
+                       std::ranges::count_if(layout_.ranking(Measure::bytes), is_other));
   }
 
   Layout& layout_;
   Destinations destinations_;
+  Offline offline_;
 };
 
 // Of the replicas that share their rack with another, the one on the fullest broker.
@@ -173,22 +216,28 @@ std::string empty_leaving_brokers(Layout& layout) {
   std::set<PartitionIndex> affected;
   for (const Node& node : layout.nodes())
     if (node.broker.is_leaving) affected.insert(node.held.begin(), node.held.end());
-  std::vector<PartitionIndex> partitions(affected.begin(), affected.end());
-  sort_largest_first(layout, partitions);
-  Evacuation evacuation(layout);
-  std::string first;
-  for (const PartitionIndex index : partitions) {
-    std::string obstacle = evacuation.evacuate(index);
-    if (first.empty()) first = std::move(obstacle);
+  return Evacuation(layout, Offline::stay).evacuate_all({affected.begin(), affected.end()});
+}
+
+std::string replace_offline_replicas(Layout& layout) {
+  std::vector<PartitionIndex> affected;
+  for (PartitionIndex index = 0; index < layout.partition_count(); ++index) {
+    const Partition& partition = layout.partition(index);
+    const auto is_given_up = [&](const Replica& replica) {
+      const OfflineReplica* offline = partition.offline_on(layout.node(replica.broker).broker.id);
+      return offline != nullptr && offline->is_given_up;
+    };
+    if (!partition.offline.empty() && std::ranges::any_of(layout.replicas(index), is_given_up))
+      affected.push_back(index);
   }
-  return first;
+  return Evacuation(layout, Offline::go).evacuate_all(std::move(affected));
 }
 
 void spread_over_racks(Layout& layout) {
   std::set<std::uint32_t> open_racks;
   for (const Node& node : layout.nodes())
     if (node.is_open) open_racks.insert(node.rack);
-  if (open_racks.size() < 2) return;
+  if (open_racks.size() < 2 || layout.broker_without_rack() != no_node) return;
   const Destinations destinations(layout);
   for (PartitionIndex index = 0; index < layout.partition_count(); ++index) {
     while (const auto from = redundant_replica(layout, index)) {
@@ -201,19 +250,25 @@ void spread_over_racks(Layout& layout) {
   }
 }
 
-void relieve_full_disks(Layout& layout) {
+void relieve_full_disks(Layout& layout, std::int32_t percent_max) {
   const Destinations destinations(layout);
   for (BrokerIndex from = 0; from < layout.nodes().size(); ++from) {
-    const Node& node = layout.node(from);
-    if (node.room >= 0) continue;
-    std::int64_t excess = node.reserve - node.room;
-    for (const PartitionIndex index : std::vector(node.held)) {
-      if (excess <= 0 || !layout.has_budget()) break;
-      if (layout.partition(index).bytes == 0 || !layout.is_adjustable(index, from)) continue;
-      const auto to = destinations.find(index, from, Racks::kept, Reserve::spared);
-      if (!to) continue;
-      layout.move(index, from, *to);
-      excess -= layout.partition(index).bytes;
+    const Broker& broker = layout.node(from).broker;
+    for (std::size_t place = 0; place < broker.disks.size(); ++place) {
+      const Disk& disk = broker.disks[place];
+      if (disk.room(percent_max) >= 0) continue;
+      std::int64_t excess = disk.reserve() - disk.room(percent_max);
+      for (const PartitionIndex index : std::vector(layout.node(from).held)) {
+        const Partition& partition = layout.partition(index);
+        if (excess <= 0 || !layout.has_budget()) break;
+        if (partition.bytes == 0 || partition.disk_on(broker.id) != place) continue;
+        if (!layout.held_at_start(from, index) || !layout.is_adjustable(index, from)) continue;
+        const auto to = destinations.find(index, from, Racks::kept, Reserve::spared);
+        if (!to) continue;
+        layout.move(index, from, *to);
+        layout.forbid_return(index);
+        excess -= partition.bytes;
+      }
     }
   }
 }

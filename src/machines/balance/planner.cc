@@ -13,25 +13,68 @@ namespace highwater::balance {
 
 namespace {
 
-bool names(const Replicas& brokers, NodeId id) { return std::ranges::find(brokers, id) != brokers.end(); }
-
 // Evening out the rest would have to be undone when that broker returns.
 bool is_awaited(const Node& node) { return !node.broker.is_up && !node.broker.is_leaving && !node.held.empty(); }
 
-std::vector<std::string> notes_on(const std::vector<Node>& nodes) {
+std::string note_on_room(const Broker& broker, std::int32_t percent_max) {
+  if (broker.is_avoided)
+    return fmt::format("Broker {} gets no replicas for now: moves onto it have failed.", broker.id);
+  const auto is_full = [&](const Disk& disk) { return !disk.is_cordoned && disk.room(percent_max) < disk.reserve(); };
+  const auto is_usable = [&](const Disk& disk) { return !disk.is_cordoned && !is_full(disk); };
+  const auto full = std::ranges::find_if(broker.disks, is_full);
+  if (full == broker.disks.end()) return {};
+  const double free = static_cast<double>(full->usable_bytes) / static_cast<double>(full->total_bytes);
+  return fmt::format("Broker {} has no room: the disk of {} is {:.0f}% full.{}", broker.id, full->path,
+                     100 * (1 - free),
+                     std::ranges::any_of(broker.disks, is_usable)
+                         ? " To use its other disks, add that directory to its cordoned.log.dirs."
+                         : "");
+}
+
+std::vector<std::string> notes_on_brokers(Layout& layout, std::int32_t percent_max) {
   std::vector<std::string> notes;
-  for (const Node& node : nodes) {
+  for (const Node& node : layout.nodes()) {
     const Broker& broker = node.broker;
     if (is_awaited(node)) {
       notes.push_back(fmt::format("Broker {} is down; nothing is evened out until it is back or drained.", broker.id));
     } else if (broker.is_up && broker.is_cordoned && !broker.is_leaving) {
       notes.push_back(fmt::format("Broker {} gets no replicas: its log directories are cordoned.", broker.id));
-    } else if (node.is_open && node.room < node.reserve) {
-      const double free = static_cast<double>(broker.usable_bytes) / static_cast<double>(broker.total_bytes);
-      notes.push_back(fmt::format("Broker {} has no room: its disks are {:.0f}% full.", broker.id, 100 * (1 - free)));
+    } else if (std::string note = note_on_room(broker, percent_max); node.is_open && !note.empty()) {
+      notes.push_back(std::move(note));
     }
   }
+  if (layout.broker_without_rack() != no_node)
+    notes.push_back(fmt::format("Broker {} has no rack; replicas are not spread over racks until all brokers have one.",
+                                layout.broker_without_rack()));
   return notes;
+}
+
+void add_notes_on_partitions(const Cluster& cluster, std::vector<std::string>& notes) {
+  std::map<std::pair<NodeId, bool>, std::size_t> offline;
+  for (const Partition& partition : cluster.partitions)
+    for (const OfflineReplica& replica : partition.offline) ++offline[{replica.broker, replica.is_given_up}];
+  for (const auto& [key, count] : offline)
+    notes.push_back(fmt::format("Offline replicas on broker {} that {}: {}.", key.first,
+                                key.second ? "need replacing" : "may return", count));
+  if (cluster.hidden_topics > 0)
+    notes.push_back(fmt::format("Topics that you may not describe stay where they are: {}.", cluster.hidden_topics));
+  if (const auto moving = std::ranges::count(cluster.partitions, Mobility::moving, &Partition::mobility); moving > 0)
+    notes.push_back(fmt::format("Reassignments in progress, which are shown as finished: {}.", moving));
+}
+
+// A later goal may give an earlier one new options. Each loop ends with a round that finds nothing to do, as the next
+// plan will.
+void even_out(Layout& layout) {
+  constexpr int rounds_max = 16;
+  even_replicas(layout);
+  std::uint64_t steps_max = layout.end_of_allowance();
+  for (int round = 0; round < rounds_max && spread_topic_replicas(layout, steps_max); ++round) even_replicas(layout);
+  even_leader_counts(layout);
+  steps_max = layout.end_of_allowance();
+  for (int round = 0; round < rounds_max; ++round) {
+    if (!spread_topic_leaders(layout, steps_max) && !even_leader_traffic(layout)) break;
+    even_leader_counts(layout);
+  }
 }
 
 // With the actual leaders, which may not be the preferred ones.
@@ -66,10 +109,12 @@ void collect_changes(const Layout& layout, Plan& plan) {
     for (const Replica& replica : layout.replicas(index)) target.push_back(layout.node(replica.broker).broker.id);
     if (target != partition.replicas) {
       Move move{partition.name, partition.replicas, target, partition.bytes, partition.traffic};
-      const bool is_urgent = std::ranges::any_of(move.from, [&](NodeId id) { return leaving.contains(id); });
+      const bool is_urgent = std::ranges::any_of(
+          move.from, [&](NodeId id) { return leaving.contains(id) || partition.offline_on(id) != nullptr; });
       by_urgency[is_urgent ? 0 : move.added().empty() ? 2 : 1].push_back(std::move(move));
     } else if (!target.empty() && partition.mobility != Mobility::moving && partition.leader != target[0] &&
-               names(partition.isr, target[0]) && layout.node(layout.leader(index)).broker.is_up) {
+               names(partition.isr, target[0]) && partition.offline_on(target[0]) == nullptr &&
+               layout.node(layout.leader(index)).broker.is_up) {
       plan.elections.push_back(partition.name);
     }
   }
@@ -97,24 +142,19 @@ Result<Plan> make_plan(const Cluster& cluster, std::int32_t disk_percent_max) {
   Layout layout(cluster, disk_percent_max);
   Plan plan;
   plan.brokers = loads_before(layout);
-  plan.notes = notes_on(layout.nodes());
-  if (cluster.hidden_topics > 0)
-    plan.notes.push_back(
-        fmt::format("Topics that you may not describe stay where they are: {}.", cluster.hidden_topics));
-  if (const auto moving = std::ranges::count(cluster.partitions, Mobility::moving, &Partition::mobility); moving > 0)
-    plan.notes.push_back(fmt::format("Reassignments in progress, which are shown as finished: {}.", moving));
+  plan.disk_percent_max = disk_percent_max;
+  plan.notes = notes_on_brokers(layout, disk_percent_max);
+  add_notes_on_partitions(cluster, plan.notes);
   const bool is_complete = std::ranges::none_of(layout.nodes(), is_awaited);
   plan.obstacle = empty_leaving_brokers(layout);
+  if (const std::string obstacle = replace_offline_replicas(layout); !obstacle.empty())
+    plan.notes.push_back(fmt::format("Not all offline replicas can be replaced: {}.", obstacle));
   if (is_complete) {
     spread_over_racks(layout);
-    relieve_full_disks(layout);
+    relieve_full_disks(layout, disk_percent_max);
   }
   improve_destinations(layout);
-  if (is_complete) {
-    even_replicas(layout);
-    even_leader_counts(layout);
-    even_leader_traffic(layout);
-  }
+  if (is_complete) even_out(layout);
   for (BrokerIndex broker = 0; broker < plan.brokers.size(); ++broker)
     plan.brokers[broker].after = layout.node(broker).load;
   collect_changes(layout, plan);
@@ -122,16 +162,20 @@ Result<Plan> make_plan(const Cluster& cluster, std::int32_t disk_percent_max) {
   return plan;
 }
 
-std::vector<Move> take_batch(std::vector<Move>& moves, std::int64_t bytes_per_second) {
+std::vector<Move> take_batch(std::vector<Move>& moves, std::int64_t bytes_per_second,
+                             const std::map<NodeId, std::int64_t>& rooms) {
   constexpr std::size_t moves_max = 500;
   constexpr std::int64_t arrivals_max = 32, seconds_max = 120;
   std::map<NodeId, Load> arriving;
-  const auto has_capacity = [&](NodeId id) {
-    return arriving[id].replicas < arrivals_max && arriving[id].bytes / seconds_max < bytes_per_second;
-  };
   std::vector<Move> batch, rest;
   for (Move& move : moves) {
-    if (!batch.empty() && (batch.size() == moves_max || !std::ranges::all_of(move.added(), has_capacity))) {
+    const auto has_capacity = [&](NodeId id) {
+      const Load& load = arriving[id];
+      const auto room = rooms.find(id);
+      return load.replicas < arrivals_max && load.bytes / seconds_max < bytes_per_second &&
+             (room == rooms.end() || load.bytes + move.bytes <= room->second);
+    };
+    if (batch.size() == moves_max || !std::ranges::all_of(move.added(), has_capacity)) {
       rest.push_back(std::move(move));
       continue;
     }

@@ -14,11 +14,16 @@ namespace {
 
 constexpr std::string_view replicas_mark = "highwater.throttled.replicas:";  // TOPIC:INDEX+INDEX...
 constexpr std::size_t indexes_per_mark = 500;
-// With three edits for each, far below the controller's 10,000 records per request.
+constexpr std::string_view entries_mark = "highwater.throttled.entries:";  // TOPIC:SIDE:INDEX.BROKER.BROKER+INDEX...
+constexpr std::size_t entries_bytes_per_mark = 4000;
+// With two edits for each, far below the controller's 10,000 records per request.
 constexpr std::size_t topics_per_request = 1000;
 
 std::string owner_text(Owner owner) { return owner == Owner::automatic ? "automatic" : "manual"; }
 std::string rate_mark(std::string_view key) { return fmt::format("{}rate:{}", mark_prefix, key); }
+
+// "leader" or "follower"
+std::string_view side_of(std::string_view key) { return key.substr(0, key.find('.')); }
 
 std::vector<std::string> split(std::string_view text, char separator) {
   std::vector<std::string> parts;
@@ -49,18 +54,45 @@ void apply_edits(Configs& configs, const ConfigEdits::Edits& edits) {
   }
 }
 
+// Adds the missing entries to one list. The marks name each partition with the brokers that were added for it.
+void throttle_side(const ThrottleConfigs& configs, const std::vector<const Move*>& moves, std::string_view key,
+                   Owner owner, ConfigEdits& edits) {
+  const std::string& topic = moves[0]->partition.topic;
+  std::vector<std::string> listed = listed_replicas(configs, topic, key);
+  const std::set<std::string> before(listed.begin(), listed.end());
+  std::vector<std::string> marks(1);
+  for (const Move* move : moves) {
+    if (marks.back().size() > entries_bytes_per_mark) marks.emplace_back();
+    marks.back() += fmt::format("{}{}", marks.back().empty() ? "" : "+", move->partition.index);
+    for (const NodeId id : key == leader_replicas_key ? move->from : move->added()) {
+      std::string entry = fmt::format("{}:{}", move->partition.index, id);
+      if (before.contains("*") || before.contains(entry)) continue;
+      listed.push_back(std::move(entry));
+      marks.back() += fmt::format(".{}", id);
+    }
+  }
+  if (!before.contains("*")) edits.topics[topic][std::string(key)] = fmt::format("{}", fmt::join(listed, ","));
+  for (const std::string& mark : marks)
+    edits.cluster[fmt::format("{}{}:{}:{}", entries_mark, topic, side_of(key), mark)] = owner_text(owner);
+}
+
+// By partition index, the brokers whose entries were added to one list.
+std::map<std::string, std::set<std::string>> added_entries(const Configs& cluster, const std::string& topic,
+                                                           std::string_view key) {
+  const std::string prefix = fmt::format("{}{}:{}:", entries_mark, topic, side_of(key));
+  std::map<std::string, std::set<std::string>> added;
+  for (auto at = cluster.lower_bound(prefix); at != cluster.end() && at->first.starts_with(prefix); ++at)
+    for (const std::string& partition : split(std::string_view(at->first).substr(prefix.size()), '+'))
+      if (const std::vector<std::string> numbers = split(partition, '.'); !numbers.empty())
+        added[numbers[0]].insert(numbers.begin() + 1, numbers.end());
+  return added;
+}
+
 void throttle_topic(const ThrottleConfigs& configs, const std::vector<const Move*>& moves, Owner owner,
                     ConfigEdits& edits) {
   const std::string& topic = moves[0]->partition.topic;
-  for (const std::string_view key : {leader_replicas_key, follower_replicas_key}) {
-    const std::vector<std::string> listed = listed_replicas(configs, topic, key);
-    std::set<std::string> entries(listed.begin(), listed.end());
-    if (entries.contains("*")) continue;
-    for (const Move* move : moves)
-      for (const NodeId id : key == leader_replicas_key ? move->from : move->added())
-        entries.insert(fmt::format("{}:{}", move->partition.index, id));
-    edits.topics[topic][std::string(key)] = fmt::format("{}", fmt::join(entries, ","));
-  }
+  for (const std::string_view key : {leader_replicas_key, follower_replicas_key})
+    throttle_side(configs, moves, key, owner, edits);
   for (std::size_t first = 0; first < moves.size(); first += indexes_per_mark) {
     std::vector<std::int32_t> indexes;
     for (std::size_t i = first; i < std::min(first + indexes_per_mark, moves.size()); ++i)
@@ -113,8 +145,13 @@ ConfigEdits release_edits(const ThrottleConfigs& configs) {
   for (const auto& [topic, indexes] : marked) {
     for (const std::string_view key : {leader_replicas_key, follower_replicas_key}) {
       std::vector<std::string> entries = listed_replicas(configs, topic, key);
+      const auto added = added_entries(configs.cluster, topic, key);
       const auto is_marked = [&](const std::string& entry) {
-        return indexes.contains(entry.substr(0, entry.find(':')));
+        const std::vector<std::string> parts = split(entry, ':');
+        if (parts.size() != 2 || !indexes.contains(parts[0])) return false;
+        // Earlier releases do not record their entries.
+        const auto brokers = added.find(parts[0]);
+        return brokers == added.end() || brokers->second.contains(parts[1]);
       };
       if (std::erase_if(entries, is_marked) == 0) continue;
       auto& value = edits.topics[topic][std::string(key)];

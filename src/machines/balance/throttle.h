@@ -43,7 +43,7 @@ struct ThrottleConfigs {
 // The value of a mark.
 enum class Owner : std::uint8_t { automatic, manual };
 
-// Adds to the topics' lists. A default rate that somebody else has set stays.
+// Adds to the topics' lists. Entries and a default rate that somebody else has set stay, also after the release.
 ConfigEdits throttle_edits(const ThrottleConfigs& configs, std::span<const Move> moves, std::int64_t bytes_per_second,
                            Owner owner);
 // Removes all marks and what they stand for.

@@ -14,7 +14,7 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.auto.balance", string, "off", "off|full", high, cluster_wide, built,
      "`full` lets the active controller even out the brokers and replace the replicas of dead ones."},
     {"highwater.auto.balance.dead.broker.ms", int32, "600000", "1000..", medium, cluster_wide, built,
-     "How long a broker is down before its replicas are replaced, and a move is stalled before it is cancelled."},
+     "How long a replica is down or offline before it is replaced, and a move is stalled before it is cancelled."},
     {"highwater.auto.balance.interval.ms", int32, "60000", "100..", low, cluster_wide, built,
      "Time between two checks of the balance, and the pause after a manual reassignment."},
     {"highwater.auto.balance.max.disk.percent", int32, "90", "0..100", medium, cluster_wide, built,

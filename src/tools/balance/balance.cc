@@ -10,6 +10,7 @@
 #include "client/admin/configs.h"
 #include "client/balance/execution.h"
 #include "foundation/base/whole_number.h"
+#include "tools/balance/cancel.h"
 #include "tools/cli/target.h"
 #include "tools/frame/console.h"
 #include "tools/frame/shown.h"
@@ -25,9 +26,13 @@ constexpr std::array balance_rules = {
     output_rule,
     ArgumentRule{"--execute", "", Takes::nothing, Need::none, "Carry the plan out. Without this, nothing changes."},
     ArgumentRule{"--drain", "", Takes::text, Need::none, "Empty the brokers with these ids, separated by commas."},
+    ArgumentRule{"--cancel", "", Takes::nothing, Need::none,
+                 "Cancel the moves that balancing has started, and remove their throttle."},
     ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
                  "Bytes per second that a broker copies at most (52428800)."},
     ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none, "How full a disk may get (90)."},
+    ArgumentRule{"--dead-broker-seconds", "", Takes::integer, Need::none,
+                 "How long to wait for a destination that is down (600)."},
     ArgumentRule{"--sample-seconds", "", Takes::integer, Need::none,
                  "How long to measure the traffic (2); 0 ignores traffic."}};
 constexpr ProgramRule balance_program{
@@ -43,7 +48,9 @@ struct BalanceOptions {
   std::int64_t throttle = 0;
   std::int32_t disk_percent_max = 0;
   std::int32_t sample_seconds = 0;
+  Duration dead_after;
   bool executes = false;
+  bool cancels = false;
 };
 
 Outcome<BalanceOptions> read_options(const Arguments& arguments) {
@@ -51,7 +58,15 @@ Outcome<BalanceOptions> read_options(const Arguments& arguments) {
                          arguments.long_integer("--throttle").value_or(balance::default_throttle),
                          arguments.integer("--max-disk-percent").value_or(balance::default_disk_percent_max),
                          arguments.integer("--sample-seconds").value_or(2),
-                         arguments.has("--execute")};
+                         balance::default_dead_after,
+                         arguments.has("--execute"),
+                         arguments.has("--cancel")};
+  if (const auto seconds = arguments.integer("--dead-broker-seconds")) {
+    if (*seconds < 1) return terse("--dead-broker-seconds takes at least 1.");
+    options.dead_after = Duration::from_seconds(*seconds);
+  }
+  if (options.cancels && (options.executes || arguments.has("--drain")))
+    return terse("--cancel acts at once, and goes with neither --execute nor --drain.");
   if (options.throttle < 1024) return terse("--throttle takes at least 1024 bytes per second.");
   if (options.disk_percent_max < 0 || options.disk_percent_max > 100)
     return terse("--max-disk-percent takes 0 to 100.");
@@ -109,24 +124,43 @@ void pause_session(Session& session) {
   session.wait(session.reactor().sleep_until(session.reactor().now() + poll_interval));
 }
 
+// Each once, until it has been available again.
+void name_unavailable(const balance::Replicas& unavailable, balance::Replicas& named) {
+  for (const NodeId id : unavailable)
+    if (!balance::names(named, id))
+      complain(
+          "Waiting for broker {0}, which is down or whose new replicas are offline. To go on without it, interrupt "
+          "this and run highwater balance --drain {0} --execute.\n",
+          id);
+  named = unavailable;
+}
+
 // Reassignments of the controller, the console or an earlier run end by themselves. Others may be part of something
 // larger, which their operator should finish first.
-Outcome<void> wait_for_running_moves(Session& session) {
-  auto running = session.call("listPartitionReassignments", admin::list_reassignments(session.admin()));
+Outcome<void> wait_for_running_moves(Session& session, Duration dead_after) {
+  auto running = session.call("listPartitionReassignments", balance::running_moves(session.admin()));
   if (!running) return std::unexpected(running.error());
   if (running->empty()) return {};
   const auto configs = session.call("describeConfigs", balance::read_throttles(session.admin(), {}));
   if (!configs) return std::unexpected(configs.error());
   if (balance::marks_in(configs->cluster).empty())
     return terse(fmt::format("{} is being reassigned. Wait for that or cancel it; nothing was moved.",
-                             running->begin()->first.text()));
+                             running->front().move.partition.text()));
   complain("Waiting for the reassignments in progress, which keep their throttle: {}.\n", running->size());
   const auto claimed =
       session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), balance::claim_edits()));
   if (!claimed) return claimed;
+  balance::Absences absences(dead_after);
+  balance::Replicas named;
   while (running && !running->empty()) {
+    name_unavailable(balance::unavailable_destinations(*running), named);
+    if (const auto dead = absences.update(named, session.reactor().now()))
+      return terse(
+          fmt::format("Reassignments have waited {} s for broker {}. Start or drain it, or cancel them with "
+                      "highwater balance --cancel; nothing was moved.",
+                      dead_after.ms() / 1000, *dead));
     pause_session(session);
-    running = session.call("listPartitionReassignments", admin::list_reassignments(session.admin()));
+    running = session.call("listPartitionReassignments", balance::running_moves(session.admin()));
   }
   if (!running) return std::unexpected(running.error());
   return {};
@@ -169,10 +203,11 @@ class ProgressLines {
 
   void update(const balance::Progress& progress, Instant now) {
     if (progress != last_) changed_ = now;
+    name_unavailable(progress.unavailable, named_);
     const bool is_stalled = now - changed_ >= stall_time;
     if (now - printed_ < (progress != last_ ? report_interval : stall_time)) return;
     print(progress);
-    if (is_stalled)
+    if (is_stalled && progress.unavailable.empty())
       complain("No progress for {} s; highwater status shows whether a broker is down.\n",
                (now - changed_).ms() / 1000);
     printed_ = now;
@@ -185,14 +220,15 @@ class ProgressLines {
 
  private:
   balance::Progress last_;
+  balance::Replicas named_;
   Instant printed_;
   Instant changed_;
 };
 
-Outcome<void> execute(Session& session, const balance::Plan& plan, std::int64_t throttle) {
+Outcome<void> execute(Session& session, const balance::Plan& plan, const BalanceOptions& options) {
   if (plan.bytes_to_copy() > 0) warn_of_other_rates(session, plan);
   cordon(session, plan);
-  balance::Execution execution(session.admin(), plan, throttle);
+  balance::Execution execution(session.admin(), plan, options.throttle, options.dead_after);
   ProgressLines lines(session.reactor().now());
   for (;; pause_session(session)) {
     const Outcome<bool> is_complete = session.call("alterPartitionReassignments", execution.step());
@@ -206,11 +242,20 @@ Outcome<void> execute(Session& session, const balance::Plan& plan, std::int64_t 
 
 Outcome<void> balance_cluster(const Target& target, const BalanceOptions& options) {
   Session& session = *target.session;
-  if (options.executes)
-    if (const Outcome<void> idle = wait_for_running_moves(session); !idle) return idle;
+  std::set<NodeId> former_destinations;
+  if (options.executes) {
+    auto cancelled = cancel_moves_onto(session, options.drained);
+    if (!cancelled) return std::unexpected(cancelled.error());
+    former_destinations = std::move(*cancelled);
+    if (const Outcome<void> idle = wait_for_running_moves(session, options.dead_after); !idle) return idle;
+  }
   auto cluster =
       session.call("describeLogDirs", balance::survey(session.admin(), Duration::from_seconds(options.sample_seconds)));
   if (!cluster) return std::unexpected(cluster.error());
+  // A broker that is down may have no replicas left, and is then not in the survey.
+  for (const NodeId id : former_destinations)
+    if (std::ranges::count(cluster->brokers, id, &balance::Broker::id) == 0)
+      cluster->brokers.push_back({.id = id, .rack = {}, .is_up = false});
   const auto plan = balance::plan_with_drain(std::move(*cluster), options.drained, options.disk_percent_max);
   if (!plan) return terse(plan.error().text);
   if (target.output == Output::json) {
@@ -220,7 +265,7 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
   }
   if (options.executes) {
     flush_out();
-    if (const Outcome<void> done = execute(session, *plan, options.throttle); !done) return done;
+    if (const Outcome<void> done = execute(session, *plan, options); !done) return done;
   }
   if (target.output == Output::table && !plan->is_empty())
     write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to carry this out.\n");
@@ -236,7 +281,7 @@ int run_balance(std::span<const std::string> words) {
   if (!options) return tell_person(options.error());
   const Outcome<Target> target = open_target(*arguments);
   if (!target) return tell_person(target.error());
-  const Outcome<void> done = balance_cluster(*target, *options);
+  const Outcome<void> done = options->cancels ? cancel_balancing(*target) : balance_cluster(*target, *options);
   return done ? end_well() : tell_person(done.error());
 }
 
