@@ -130,8 +130,7 @@ class Acceptance {
     io::FileSystem& files = reactor_.files();
     const std::string path = path_of(base, suffix::log);
     const std::string swap = path + std::string(suffix::swap);
-    const std::vector<std::string> outdated{path_of(base, suffix::index), path_of(base, suffix::time_index),
-                                            join_path(folder_, "segment-extents.deleted")};
+    const std::vector<std::string> outdated{path_of(base, suffix::index), path_of(base, suffix::time_index)};
     for (const std::string& other : outdated) {
       auto removed = co_await files.remove(other);
       if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;

@@ -27,9 +27,7 @@ struct Suspicion {
   std::string reason;
   bool is_refused = false;    // the log is closed; otherwise its folder has, or is about to get, the suspect marker
   bool must_discard = false;  // the next opening gives up the damaged part
-  // What the metadata has shown since.
-  bool has_left_isr = false;
-  bool was_reported_lost = false;
+  bool has_left_isr = false;  // as the metadata has shown since
   std::optional<Instant> followed_since = {};  // since when another broker leads, while the log is refused
 };
 

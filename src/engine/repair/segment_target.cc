@@ -81,14 +81,14 @@ io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_log(HostedParti
   const FoundLog found = *hosted.found.log;
   SegmentTarget target = begin_target(hosted);
   target.log_start = found.log_start;
-  target.rules.recovery_point = found.recovery_point;
   target.rules.is_compacted = hosted.settings.cleanup_compact || found.compacted_to.has_value();
 
   const auto bases = co_await list_segments(reactor_.files(), target.directory);
   if (!bases.has_value()) co_return std::unexpected(bases.error());
   if (bases->empty()) co_return std::unexpected(io::IoError::not_found);
   auto next = bases->end();
-  if (found.shutdown != Shutdown::clean) next = std::upper_bound(bases->begin() + 1, next, found.recovery_point);
+  if (found.damaged_segment.has_value()) next = std::upper_bound(bases->begin() + 1, next, *found.damaged_segment);
+  target.rules.recovery_point = next == bases->end() ? found.known_end : std::min(found.known_end, *next);
   const auto number = static_cast<std::size_t>(next - bases->begin()) - 1;
   auto segment = co_await of_refused_segment(std::move(target), *bases, number);
   co_return segment;

@@ -45,7 +45,7 @@ class SegmentTargets {
   HostedPartition* find_unchanged(const SegmentTarget& target);
 
   SegmentTarget of_open_log(HostedPartition& hosted, Segment& segment);
-  // The segment in which recovery begins, the only one whose damage keeps a log from opening.
+  // The segment whose damage kept the log from opening.
   io::Task<io::IoResult<SegmentTarget>> of_refused_log(HostedPartition& hosted);
   // Segment `number` of the refused log that `other` belongs to.
   io::Task<io::IoResult<SegmentTarget>> of_refused_segment(SegmentTarget other, std::vector<Offset> bases,

@@ -43,12 +43,6 @@ bool has_rejoined(const HostedPartition& hosted) {
          hosted.partition->has_caught_up();
 }
 
-// An unclean election of a lost replica also resets its directory.
-bool is_elected_uncleanly(const HostedPartition& hosted) {
-  return hosted.suspicion->was_reported_lost && hosted.assignment.leader == self_of(hosted) &&
-         hosted.assignment.directory.is_zero();
-}
-
 }  // namespace
 
 SuspectMonitor::SuspectMonitor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Reopen reopen)
@@ -79,7 +73,6 @@ void SuspectMonitor::on_opened(HostedPartition& hosted) {
 void SuspectMonitor::on_assigned(HostedPartition& hosted) {
   if (!hosted.is_suspect() || hosted.partition == nullptr) return;
   if (!contains(hosted.assignment.in_sync, self_of(hosted))) hosted.suspicion->has_left_isr = true;
-  if (hosted.assignment.directory == metadata::lost_directory) hosted.suspicion->was_reported_lost = true;
 }
 
 void SuspectMonitor::add_reports(std::vector<MisplacedLog>& reports) {
@@ -87,7 +80,6 @@ void SuspectMonitor::add_reports(std::vector<MisplacedLog>& reports) {
     const HostedPartition* hosted = partitions_.find(id);
     if (hosted == nullptr || hosted->partition == nullptr || !hosted->is_suspect()) continue;
     if (hosted->assignment.directory == metadata::lost_directory || !has_peers(*hosted)) continue;
-    if (hosted->is_online() && is_elected_uncleanly(*hosted)) continue;
     reports.push_back({id, hosted->partition->identity().directory, true});
   }
   for (auto& [id, left] : restored_) {
@@ -110,7 +102,7 @@ io::Task<void> SuspectMonitor::run() {
         suspects_.erase(id);
       } else if (hosted->state == HostedPartition::State::failed) {
         check_closed(*hosted);
-      } else if (hosted->is_online() && (has_rejoined(*hosted) || is_elected_uncleanly(*hosted))) {
+      } else if (hosted->is_online() && has_rejoined(*hosted)) {
         co_await clear(*hosted);
       }
     }
@@ -131,8 +123,6 @@ void SuspectMonitor::check_closed(HostedPartition& hosted) {
 }
 
 io::Task<void> SuspectMonitor::clear(HostedPartition& hosted) {
-  if (is_elected_uncleanly(hosted))
-    logger_.warn("{} leads after an unclean election, which accepts its loss", name_of(hosted));
   hosted.users.begin();
   Partition& partition = *hosted.partition;
   const auto removed = co_await remove_suspect_marker(reactor_.files(), partition.identity().path);

@@ -13,6 +13,7 @@
 #include "engine/log_dirs/suspect_files.h"
 #include "engine/storage/checkpoint_text.h"
 #include "engine/storage/file_names.h"
+#include "engine/storage/segment_extents.h"
 #include "io/linux/linux_reactor.h"
 #include "node/config/load.h"
 #include "node/directory_locks.h"
@@ -105,6 +106,11 @@ class AcceptLoss {
     const auto name = engine::parse_partition_directory(log.name);
     const std::pair key{name->topic, name->index};
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
+    // The recorded sizes of compacted segments are the evidence of a loss there.
+    const std::string extents = engine::join_path(folder, engine::extents_name);
+    const auto forgotten = co_await files_.remove(extents);
+    if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
+      co_return std::unexpected(broken(extents, forgotten.error()));
     const engine::DamagedLog damaged{folder, compacted.contains(key)};
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());
@@ -130,6 +136,8 @@ class AcceptLoss {
     if (!cleared.has_value()) co_return std::unexpected(broken(folder, cleared.error()));
     if (has_changed || log.is_marked) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
+    } else if (forgotten.has_value()) {
+      fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);
     }
