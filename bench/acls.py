@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from access_control import ALLOW, CREATE_ACLS, LITERAL, PREFIXED, SETTINGS, Kind, Op, Right, lock_down, succeed  # noqa: E402
 from group_client import Speaker  # noqa: E402
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 
 
 def add_acls(port: int, count: int) -> None:
@@ -47,7 +47,7 @@ def main() -> int:
         ports = []
         for settings in ({}, SETTINGS):
             folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-acls-"))
-            node = Highwater(os.path.join(arguments.bin, "highwater"), folder,
+            node = Node(folder, os.path.join(arguments.bin, "highwater"),
                              settings | {"highwater.cores": "1", "log.durability": "page-cache", "log.segment.delete.delay.ms": "0"})
             node.format()
             stack.callback(node.start().kill)

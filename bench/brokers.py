@@ -12,7 +12,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-from servers import Server, format_directories, free_port, write_config  # noqa: E402
+import servers  # noqa: E402
+from node import Node  # noqa: E402
 
 BROKER_CPU, CLIENT_CPU = "0", "1"
 KEPT_TOPIC = "kept-for-fetch"
@@ -37,25 +38,28 @@ def thread_cpu_ns(pid):
 class Broker:
     """One server process in one durability class, with a directory of its own."""
 
-    cpus = BROKER_CPU
+    cpus, kind, binary = BROKER_CPU, "highwater", ""
+    apache: servers.Apache | None = None
 
     def __init__(self, name, folder, durability, rawgen):
         self.name, self.folder, self.durability, self.rawgen = name, folder, durability, rawgen
-        self.port, self.controller_port = free_port(), free_port()
-        self.config = os.path.join(folder, "server.properties")
-        self.data = os.path.join(folder, "data")
         self.topics = 0
-        os.makedirs(folder)
         # A deleted topic's bytes must be gone before the next window, not a minute later. Waiting for Apache's first
         # deletion, 30 s after its start, would use up its warm-up.
-        write_config(self.config, [self.data], self.port, self.controller_port,
-                     {"log.segment.delete.delay.ms": "500", "log.initial.task.delay.ms": "0", **self.settings()})
-        self.format()
+        settings = {"log.segment.delete.delay.ms": "500", "log.initial.task.delay.ms": "0", **self.settings()}
+        self.node = Node(folder, self.binary, settings, apache=self.apache, kind=self.kind)
+        self.port, self.controller_port, self.data = self.node.port, self.node.controller_port, self.node.data
+        self.prepare()
+        self.node.command = ["taskset", "-c", self.cpus, *self.node.command]
         self.start()
+
+    def prepare(self):
+        """What precedes the first start."""
+        self.node.format()
 
     def start(self):
         began = time.monotonic()
-        self.server = Server(["taskset", "-c", self.cpus] + self.command(), self.port, os.path.join(self.folder, "log"), 60)
+        self.server = self.node.start()
         self.pid = self.server.process.pid
         self.listens_after = time.monotonic() - began
 
@@ -119,28 +123,16 @@ class Highwater(Broker):
     def settings(self):
         return {"log.durability": self.durability, "highwater.cores": str(self.cores), **self.extra}
 
-    def format(self):
-        format_directories(self.binary, self.config)
-
-    def command(self):
-        return [self.binary, "server", self.config]
-
 
 class Apache(Broker):
+    kind = "apache"
+
     def __init__(self, jars, *rest):
-        log4j = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support", "apache", "log4j2.yaml")
-        self.java = ["java", *JVM_FLAGS, f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{jars}/*"]
+        self.apache = servers.Apache(jars, ".", server_flags=JVM_FLAGS)
         super().__init__("Apache", *rest)
 
     def settings(self):
         return {"log.flush.interval.messages": "1"} if self.durability == "fsync" else {}
-
-    def format(self):
-        subprocess.run(self.java + ["kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "--standalone",
-                                    "-c", self.config], check=True, capture_output=True)
-
-    def command(self):
-        return self.java + ["kafka.Kafka", self.config]
 
 
 class BareLoop(Broker):

@@ -16,7 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
 
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 
 OURS, THEIRS = "client_load", "rdkafka_load"
 NAMES = {OURS: "Highwater's client", THEIRS: "librdkafka"}
@@ -73,7 +73,7 @@ def main() -> int:
     highwater = options.server or os.path.join(options.bin, "highwater")
     folder = tempfile.mkdtemp(prefix="highwater_clients_")
     try:
-        node = Highwater(highwater, folder,
+        node = Node(folder, highwater,
                          {"log.durability": "page-cache", "log.segment.delete.delay.ms": "500"})
         node.format()
         server = node.start()

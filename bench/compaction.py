@@ -19,7 +19,8 @@ sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 
 from config_requests import SET, TOPIC, incremental_alter  # noqa: E402
 from kafka_wire import Connection, leader_of, record_batch  # noqa: E402
-from servers import Apache, Highwater, Server  # noqa: E402
+from node import Node, NodeProcess  # noqa: E402
+from servers import Apache  # noqa: E402
 from waiting import until  # noqa: E402
 
 KEYS, VALUE_BYTES = 500_000, 980
@@ -30,7 +31,7 @@ SEGMENTS = 8
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
-def cpu_seconds(server: Server) -> float:
+def cpu_seconds(server: NodeProcess) -> float:
     with open(f"/proc/{server.process.pid}/stat", encoding="ascii") as file:
         fields = file.read().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / TICKS
@@ -63,7 +64,7 @@ class Probe(threading.Thread):
         return 1000 * sorted(self.times)[int(len(self.times) * 0.99)]
 
 
-def write_table(node: Highwater, megabytes: int) -> None:
+def write_table(node: Node, megabytes: int) -> None:
     node.format()
     server = node.start()
     try:
@@ -99,7 +100,7 @@ def active_base(data: str) -> int:
     return int(max(name for name in os.listdir(os.path.join(data, "table-0")) if name.endswith(".log"))[:20])
 
 
-def measure(name: str, server: Server, data: str) -> dict[str, float]:
+def measure(name: str, server: NodeProcess, data: str) -> dict[str, float]:
     """Seconds of CPU and of the clock, milliseconds before and meanwhile."""
     try:
         with Connection(server.port) as client:
@@ -131,14 +132,14 @@ def main() -> int:
     found = {}
     try:
         segments = {"log.segment.bytes": str(arguments.megabytes * 1_000_000 // SEGMENTS)}
-        node = Highwater(os.path.join(arguments.bin, "highwater"), folder, SETTINGS | segments)
+        node = Node(folder, os.path.join(arguments.bin, "highwater"), SETTINGS | segments, apache=Apache(arguments.jars, "."))
         write_table(node, arguments.megabytes)
         table = os.path.join(folder, "table")
         os.rename(node.data, table)
         for name in ("highwater", "apache") if arguments.jars else ("highwater",):
             shutil.copytree(table, node.data)
             os.sync()
-            server = node.start() if name == "highwater" else Apache(arguments.jars, ".").start(folder, node.config, node.port)
+            server = node.start(name)
             found[name] = measure(name, server, node.data)
             shutil.rmtree(node.data)
             print("  {:10} {cpu:6.1f} s of CPU in {seconds:6.1f} s, {left:.0f} MB left; a record takes {meanwhile:.1f} ms (p99), "

@@ -19,7 +19,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
 
 from cell import Conversation  # noqa: E402
-from clusters import CONTROLLER, Cluster, Node, placement_of  # noqa: E402
+from clusters import CONTROLLER, Cluster, placement_of  # noqa: E402
+from node import Node  # noqa: E402
 from servers import Apache  # noqa: E402
 from silent_leaders import measure_silent_leaders  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -52,7 +53,7 @@ class Side:
     def failed(self) -> int:
         return int(self.producer("failed").split()[1])
 
-    def suffer(self, fault: Callable[[Node], Callable[[], None]], who: str) -> float:
+    def suffer(self, fault: Callable[[Node], Callable[[], object]], who: str) -> float:
         """The longest wait of the producer in a fault; all is whole again afterwards."""
         self.until_in_sync()
         time.sleep(1)
@@ -77,12 +78,12 @@ class Side:
         self.cluster.__exit__()
 
 
-def kill(node: Node) -> Callable[[], None]:
+def kill(node: Node) -> Callable[[], object]:
     node.kill()
     return node.start
 
 
-def freeze(node: Node) -> Callable[[], None]:
+def freeze(node: Node) -> Callable[[], object]:
     process = node.process
     if process is None:
         raise RuntimeError(f"node {node.number} does not run")
@@ -96,7 +97,7 @@ def freeze(node: Node) -> Callable[[], None]:
     return go_on
 
 
-def stop(node: Node) -> Callable[[], None]:
+def stop(node: Node) -> Callable[[], object]:
     node.stop()
     return node.start
 

@@ -20,7 +20,8 @@ from typing import Any
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 
-from clusters import CONTROLLER, Node  # noqa: E402
+from clusters import CONTROLLER  # noqa: E402
+from node import Node  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
 from messages import load_apis  # noqa: E402
 from servers import Apache  # noqa: E402

@@ -37,13 +37,15 @@ class Exported(brokers.Apache):
         self.agent, self.http = agent, free_port()
         super().__init__(*rest)
 
-    def command(self) -> list[str]:
+    def prepare(self) -> None:
+        super().prepare()
         tags = [(", topic=(.+), partition=(.+)", {"topic": "$4", "partition": "$5"}), (r", (\w+)=(.+)", {"$4": "$5"}), ("", {})]
         rules = [{"pattern": rf"^kafka.(\w+)<type=(\w+), name=(\w+){tag}><>(?:Value|Count):", "name": "kafka_$1_$2_$3", "labels": labels,
                   "cache": True} for tag, labels in tags]
         path = Path(self.folder, "exporter.yml")
         path.write_text(json.dumps({"lowercaseOutputName": True, "rules": rules}))
-        return [*self.java, "-Xmx2g", f"-javaagent:{self.agent}=127.0.0.1:{self.http}:{path}", "kafka.Kafka", self.config]
+        assert self.apache is not None
+        self.apache.server_flags = [*brokers.JVM_FLAGS, "-Xmx2g", f"-javaagent:{self.agent}=127.0.0.1:{self.http}:{path}"]
 
 
 @contextmanager

@@ -15,7 +15,8 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 
-from clusters import Node, placements_of  # noqa: E402
+from clusters import placements_of  # noqa: E402
+from node import Node  # noqa: E402
 from kafka_wire import Connection, string  # noqa: E402
 from servers import Apache  # noqa: E402
 from standing import BROKERS, Standing, end_on_sigterm  # noqa: E402

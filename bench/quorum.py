@@ -17,7 +17,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 
 from kafka_wire import Connection  # noqa: E402
-from quorums import Member, Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH, Node  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -30,7 +31,7 @@ NO_ERROR, TOPIC_EXISTS = 0, 36
 class Asker(threading.Thread):
     """Makes topics through one broker, until it is told to end or `most` are made."""
 
-    def __init__(self, member: Member, prefix: str, most: int = 1 << 30) -> None:
+    def __init__(self, member: Node, prefix: str, most: int = 1 << 30) -> None:
         super().__init__(daemon=True)
         self.member, self.prefix, self.most = member, prefix, most
         self.ending = threading.Event()
@@ -56,7 +57,7 @@ class Asker(threading.Thread):
 class Side:
     def __init__(self, kind: str, folder: str, binary: str, apache: Apache) -> None:
         self.kind, self.turn = kind, 0
-        self.quorum = Quorum(os.path.join(folder, kind), binary, apache, dict.fromkeys(NODES, kind))
+        self.quorum = Cluster(os.path.join(folder, kind), binary, apache, dict.fromkeys(NODES, kind), roles=BOTH)
         self.quorum.start()
         self.made: list[str] = []
 
@@ -89,7 +90,7 @@ class Side:
         return sum(error != 0 for error, _ in found.values())
 
     def close(self) -> None:
-        self.quorum.__exit__()
+        self.quorum.close()
 
 
 def measure_quorum(binary: str, jars: str, kills: int = 20) -> list[str]:

@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from access_control import errors, fetch_request, fetched, produce_request, set_quota, succeed, topics_request  # noqa: E402
 from group_client import Speaker  # noqa: E402
 from kafka_wire import record_batch  # noqa: E402
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 
 QUOTA, CONNECTIONS = 1_000_000, 4
 BATCH = record_batch([bytes(64_000)])
@@ -73,7 +73,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=60)
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater-quotas-") as folder:
-        node = Highwater(os.path.join(arguments.bin, "highwater"), folder, {"highwater.cores": "2", "log.durability": "page-cache"})
+        node = Node(folder, os.path.join(arguments.bin, "highwater"), {"highwater.cores": "2", "log.durability": "page-cache"})
         node.format()
         server = node.start()
         try:

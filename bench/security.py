@@ -37,10 +37,9 @@ class WithSettings(Broker):
         self.extra = extra
         super().__init__(*arguments)
 
-    def format(self) -> None:
-        with open(self.config, "a", encoding="utf-8") as file:
-            file.writelines(f"{key}={value}\n" for key, value in self.extra(self).items())
-        super().format()  # type: ignore[misc]  # defined by the broker class that this one is mixed with
+    def prepare(self) -> None:
+        self.node.add_settings(self.extra(self))
+        super().prepare()
 
 
 class SecureHighwater(WithSettings, Highwater):

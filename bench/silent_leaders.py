@@ -23,7 +23,7 @@ Fault = Callable[[CuttableQuorum, int], Callable[[], None]]
 
 
 def freeze(quorum: CuttableQuorum, number: int) -> Callable[[], None]:
-    process = quorum.members[number].process
+    process = quorum.nodes[number].process
     if process is None:
         raise RuntimeError(f"node {number} does not run")
     process.send(signal.SIGSTOP)
@@ -50,7 +50,7 @@ def time_to_new_leader(quorum: CuttableQuorum, topic: str, kind: str) -> float:
     victim = controller if is_controller else quorum.others(controller)[0]
     create_led_by(quorum, topic, victim)
     time.sleep(1)
-    if leader_on(quorum.members[victim], topic) != victim or quorum.leader() != controller:
+    if leader_on(quorum.nodes[victim], topic) != victim or quorum.leader() != controller:
         raise RuntimeError(f"a leader changed before the fault: {kind}")
     start = time.monotonic()
     heal = fault(quorum, victim)

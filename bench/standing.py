@@ -15,7 +15,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 
 from brokers import JVM_FLAGS, thread_cpu_ns  # noqa: E402
-from clusters import CONTROLLER, Cluster, Node  # noqa: E402
+from clusters import CONTROLLER, Cluster  # noqa: E402
+from node import Node  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -49,14 +50,9 @@ class Standing(Cluster):
                  extra: dict[str, str] | None = None) -> None:
         self.name, self.rawgen = name, os.path.join(binaries, "rawgen")
         self.numbers = itertools.count(1)
-        super().__init__(os.path.join(folder, name), os.path.join(binaries, "highwater"), apache,
+        servers = apache and Apache(apache.jars, apache.classes, server_flags=JVM_FLAGS)
+        super().__init__(os.path.join(folder, name), os.path.join(binaries, "highwater"), servers,
                          dict.fromkeys((CONTROLLER, *brokers), name), SETTINGS | (extra or {}))
-
-    def commands(self, kind: str) -> tuple[list[str], list[str]]:
-        if kind == "highwater" or self.apache is None:
-            return super().commands(kind)
-        java = ["java", *JVM_FLAGS, *(word for word in self.apache.java[1:] if not word.startswith("-X"))]
-        return [*java, "kafka.Kafka"], [*java, "kafka.tools.StorageTool", "format"]
 
     def __enter__(self) -> "Standing":
         super().__enter__()

@@ -14,7 +14,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
 from kafka_wire import Connection  # noqa: E402
-from servers import Server, format_directories, free_port, write_config  # noqa: E402
+from node import Node  # noqa: E402
 
 TOPICS = [f"topic-{number:02}" for number in range(20)]
 SHARE = 1 / 20  # of Apache's time
@@ -43,19 +43,17 @@ def commands_of(binary: str, jars: str, port: int) -> dict[str, list[str]]:
 def measure_tool_start(binary: str, jars: str, rounds: int = 10) -> list[str]:
     """The gates that were missed."""
     with tempfile.TemporaryDirectory(prefix="highwater-bench-") as folder:
-        port, controller_port = free_port(), free_port()
-        config = os.path.join(folder, "server.properties")
-        write_config(config, [os.path.join(folder, "data")], port, controller_port)
-        format_directories(binary, config)
-        server = Server([os.path.abspath(binary), "server", config], port, os.path.join(folder, "log"))
+        node = Node(folder, binary)
+        node.format()
+        server = node.start()
         try:
-            with Connection(port) as connection:
+            with Connection(node.port) as connection:
                 for topic in TOPICS:
                     if error := connection.create_topic(topic, 1):
                         raise RuntimeError(f"creating {topic} was answered with {error}")
             taken: dict[str, list[float]] = {}
             for _ in range(rounds):
-                for name, command in commands_of(binary, jars, port).items():
+                for name, command in commands_of(binary, jars, node.port).items():
                     taken.setdefault(name, []).append(seconds_of(command))
         finally:
             server.stop()

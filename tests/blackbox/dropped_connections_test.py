@@ -4,10 +4,12 @@ import glob
 import re
 import subprocess
 import unittest
+from contextlib import closing
 
 from harness import BINARY, NodeTest
 from kafka_wire import Connection
-from quorums import BOTH, Quorum
+from clusters import Cluster
+from node import BOTH
 from relay import Relay
 from waiting import PATIENCE, until
 
@@ -19,14 +21,13 @@ FENCED, UNFENCED = 1, -1
 class DroppedConnections(NodeTest):
     def start(self, controller_roles: str, remote_brokers: int, round_trip: float) -> None:
         roles = {1: controller_roles, **dict.fromkeys(range(2, 2 + remote_brokers), "broker")}
-        self.quorum = self.enterContext(Quorum(self.folder, BINARY, None, dict.fromkeys(roles, "highwater"), roles, settings=SETTINGS))
-        self.relay = Relay(self.quorum.members[1].controller_port, round_trip)
+        self.quorum = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys(roles, "highwater"), SETTINGS, roles=roles)))
+        self.relay = Relay(self.quorum.nodes[1].controller_port, round_trip)
         self.addCleanup(self.relay.close)
         address = f"127.0.0.1:{self.relay.port}"
-        for member in self.quorum.members.values():
+        for member in self.quorum.nodes.values():
             advertised = [f"PLAINTEXT://{member.bootstrap}"] * member.is_broker + [f"CONTROLLER://{address}"] * member.is_controller
-            with open(member.config, "a", encoding="utf-8") as file:
-                file.write(f"controller.quorum.voters=1@{address}\nadvertised.listeners={','.join(advertised)}\n")
+            member.add_settings({"controller.quorum.voters": f"1@{address}", "advertised.listeners": ",".join(advertised)})
         self.quorum.start()
         self.wait_for_metadata("before")
 
@@ -40,7 +41,7 @@ class DroppedConnections(NodeTest):
                 until(PATIENCE, "the topic's metadata", lambda: client.metadata([topic], create=False)[1][topic][0] == 0 or self.has_fenced())
 
     def fencing_changes(self, broker: int) -> list[int]:
-        files = ",".join(sorted(glob.glob(f"{self.quorum.members[1].metadata}/*.log")))
+        files = ",".join(sorted(glob.glob(f"{self.quorum.nodes[1].metadata}/*.log")))
         dump = subprocess.run([BINARY, "dump-log", "--cluster-metadata-decoder", "--files", files], capture_output=True, text=True, timeout=PATIENCE)
         return [int(change) for change in re.findall(rf'"brokerId":{broker},"brokerEpoch":\d+,"fenced":(-?1)', dump.stdout)]
 

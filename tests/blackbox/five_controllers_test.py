@@ -4,7 +4,8 @@ import unittest
 
 from harness import BINARY, NodeTest
 from kafka_wire import Connection
-from quorums import Quorum
+from clusters import Cluster
+from node import BOTH
 from waiting import PATIENCE, until
 
 IDS = (1, 2, 3, 4, 5)
@@ -12,15 +13,15 @@ NO_ERROR, TOPIC_EXISTS = 0, 36
 
 
 class FiveControllers(NodeTest):
-    def make(self, quorum: Quorum, name: str) -> None:
+    def make(self, quorum: Cluster, name: str) -> None:
         """Through a node that lives, as soon as there is a controller."""
         with Connection(quorum.running()[0].port) as client:
             until(PATIENCE, f"topic {name}", lambda: client.create_topic(name, 1, 10_000) in (NO_ERROR, TOPIC_EXISTS))
 
     def test_two_of_five_die_one_after_the_other(self) -> None:
         for dynamic in (False, True):
-            with self.subTest(dynamic=dynamic), Quorum(f"{self.folder}/{dynamic}", BINARY, None, dict.fromkeys(IDS, "highwater"), dynamic=dynamic) as quorum:
-                quorum.start()
+            quorum = Cluster(f"{self.folder}/{dynamic}", BINARY, None, dict.fromkeys(IDS, "highwater"), roles=BOTH, dynamic=dynamic)
+            with self.subTest(dynamic=dynamic), quorum:
                 names = ["first"]
                 self.make(quorum, names[0])
                 for _ in range(2):

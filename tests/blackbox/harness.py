@@ -1,9 +1,8 @@
-"""One node as a real process on a temporary directory and a port that the system chose. Every wait is bounded; every
-process is ended by its own id. The binary is named by the environment variable HIGHWATER."""
+"""The base class of tests that run `highwater` commands in a temporary directory, on ports that the system chooses. The
+environment variable HIGHWATER names the binary."""
 
 import functools
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -12,9 +11,9 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-import kafka_wire  # noqa: E402
-from servers import Process  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from node import NodeProcess as Node  # noqa: E402
+from node import format_directories, write_config  # noqa: E402
+from waiting import PATIENCE  # noqa: E402
 
 BINARY = os.path.abspath(os.environ.get("HIGHWATER", "build/release/bin/highwater"))
 STARTED = "Kafka Server started (kafka.server.KafkaRaftServer)"
@@ -47,38 +46,6 @@ def races_a_timeout(test):
     return attempts
 
 
-class Node(Process):
-    """A running `highwater ...` on a port that the system chose."""
-
-    def __init__(self, log_path, *arguments, before=(), program=BINARY):
-        """`before`: a command that starts the node in its own place, as prlimit does."""
-        super().__init__([*before, program, *arguments], log_path)
-        self.port = None
-
-    def wait_ready(self):
-        self.port = self.port_of("PLAINTEXT")
-        return self
-
-    def wait_for(self, words):
-        """Waits until a line of the log holds them."""
-        until(PATIENCE, f"a line with '{words}'", lambda: words in self.output)
-
-    def port_of(self, listener):
-        """Waits until the node tells it."""
-
-        def look():
-            ended = self.process.poll() is not None  # before the log is read: then nothing is missed
-            told = re.search(rf"(?m)^  {listener} +\S+:(\d+) .*\n", self.output)
-            if told is None and ended:
-                raise AssertionError(f"the node ended with {self.process.returncode}:\n{self.output}")
-            return told
-
-        return int(until(PATIENCE, f"the node telling the port of {listener}", look).group(1))
-
-    def connect(self, **options):
-        return kafka_wire.Connection(self.port, **options)
-
-
 class NodeTest(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="highwater_test_")
@@ -86,12 +53,13 @@ class NodeTest(unittest.TestCase):
         self.data = os.path.join(self.folder, "data")
         self.begun = 0
 
-    def begin(self, *arguments, services=False, **options):
-        """A node that may not be ready yet. `highwater dev` runs its services only with `services`."""
+    def begin(self, *arguments, services=False, before=(), program=BINARY):
+        """A node that may not be ready yet. `highwater dev` runs its services only with `services`. `before` is a command
+        that runs the program, such as prlimit."""
         if arguments[:1] == ("dev",) and not services and "--no-services" not in arguments:
             arguments += ("--no-services",)
         self.begun += 1
-        node = Node(os.path.join(self.folder, f"node{self.begun}.log"), *arguments, **options)
+        node = Node([*before, program, *arguments], os.path.join(self.folder, f"node{self.begun}.log"))
         self.addCleanup(node.kill)
         return node
 
@@ -103,27 +71,15 @@ class NodeTest(unittest.TestCase):
 
     def config(self, name="server.properties", **changes):
         """A server.properties; keys with `_` for `.`, None takes a key out."""
-        values = {
-            "process.roles": "broker,controller",
-            "node.id": "1",
-            "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
-            "advertised.listeners": "PLAINTEXT://127.0.0.1:0",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": "127.0.0.1:9093",
-            "log.dirs": self.data,
-        }
-        for key, value in changes.items():
-            values[key.replace("_", ".")] = value
-        path = os.path.join(self.folder, name)
-        with open(path, "w", encoding="utf-8") as file:
-            file.writelines(f"{key}={value}\n" for key, value in values.items() if value is not None)
-        return path
+        settings = {key.replace("_", "."): value for key, value in changes.items()}
+        # The first two keep the listeners from following inter.broker.listener.name.
+        fixed = {"listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "advertised.listeners": "PLAINTEXT://127.0.0.1:0",
+                 "controller.quorum.bootstrap.servers": "127.0.0.1:9093"}
+        return write_config(os.path.join(self.folder, name), self.data, 0, 0, fixed | settings)
 
     def format(self, config):
-        cluster = run("format", "--random-uuid").stdout.strip()
-        done = run("format", "-t", cluster, "-c", config, "--standalone")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return cluster
+        """Returns the new cluster id."""
+        return format_directories([BINARY], config, None, "--standalone")
 
     def tree(self):
         """What lies in the data directory: path -> bytes."""

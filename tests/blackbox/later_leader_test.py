@@ -11,7 +11,8 @@ import unittest
 from harness import BINARY, NodeTest
 from kafka_wire import record_batch, uvarint
 from messages import Reader, Writer, load_apis
-from quorums import Member, Quorum
+from clusters import Cluster
+from node import Node
 
 from servers import Process
 
@@ -57,7 +58,7 @@ class Leader(socketserver.ThreadingTCPServer):
 
     allow_reuse_address = daemon_threads = True
 
-    def __init__(self, member: Member, record: bytes) -> None:
+    def __init__(self, member: Node, record: bytes) -> None:
         super().__init__(("127.0.0.1", member.controller_port), Handler)
         self.batches = []
         with open(os.path.join(member.metadata, "0" * 20 + ".log"), "rb") as file:
@@ -91,17 +92,17 @@ class Leader(socketserver.ThreadingTCPServer):
 class LaterLeader(NodeTest):
     def last_words(self, record: bytes) -> str:
         """Of a broker that gets this record from its leader; what it had of the log is as it was."""
-        quorum = Quorum(self.folder, BINARY, None, dict.fromkeys((CONTROLLER, NODE), "highwater"), {CONTROLLER: "controller", NODE: "broker"})
-        self.addCleanup(quorum.__exit__)
+        quorum = Cluster(self.folder, BINARY, None, dict.fromkeys((CONTROLLER, NODE), "highwater"), roles={CONTROLLER: "controller", NODE: "broker"})
+        self.addCleanup(quorum.close)
         quorum.start()
-        member = quorum.members[NODE]
+        member = quorum.nodes[NODE]
         process = member.process
         assert isinstance(process, Process)
         quorum.kill(CONTROLLER)
         log = os.path.join(member.metadata, "0" * 20 + ".log")
         with open(log, "rb") as file:
             before = file.read()
-        with Leader(quorum.members[CONTROLLER], record) as leader:
+        with Leader(quorum.nodes[CONTROLLER], record) as leader:
             self.assertNotEqual(process.wait(), 0, process.output)
             leader.shutdown()
         with open(log, "rb") as file:

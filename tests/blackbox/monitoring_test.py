@@ -18,7 +18,7 @@ from certificates import Authority
 from group_client import Speaker, commit
 from kafka_wire import produce_when_led, record_batch
 from monitoring import PACKAGING, MonitoredCluster, Scrape, get
-from quorums import Quorum
+from clusters import Cluster
 from servers import free_port
 from waiting import PATIENCE, until
 
@@ -46,7 +46,7 @@ class MonitoringTest(DocTest):
 
     def test_a_cluster_reports_its_traffic_lag_and_failures(self):
         with MonitoredCluster(self.folder, BINARY) as cluster:
-            cluster.start_with_topic()
+            cluster.create_orders()
             size = cluster.transfer(10)
             cluster.commit(MARKUP, 4)
             seen = cluster.scrape()
@@ -63,26 +63,26 @@ class MonitoringTest(DocTest):
             self.assertGreater(min(cluster.scrape().values("highwater_consumergroup_lag_seconds")), 0)
             cluster.commit(MARKUP, 10)
             self.assertEqual(cluster.scrape().values("highwater_consumergroup_lag_seconds"), [0, 0, 0])
-            until(PATIENCE, "a healthy cluster", lambda: status(cluster.members[1]) == (0, set()))
+            until(PATIENCE, "a healthy cluster", lambda: status(cluster.nodes[1]) == (0, set()))
 
             # A frozen leader costs the lag of its partitions, not the scrape.
             coordinator = next(number for number, port in cluster.http.items() if Scrape(port).values("kafka_consumergroup_lag"))
             leader = cluster.leader()
             first, second = sorted(set(cluster.http) - {coordinator}, key=lambda number: number == leader)
-            cluster.members[first].process.send(signal.SIGSTOP)
+            cluster.nodes[first].process.send(signal.SIGSTOP)
             until(PATIENCE, "an unknown lag", lambda: Scrape(cluster.http[coordinator]).sum("highwater_consumergroup_unknown_lags") == 1)
             cluster.kill(first)
             until(PATIENCE, "smaller ISRs", lambda: cluster.scrape().sum("kafka_cluster_partition_atminisr", topic="orders") == 3)
             self.assertGreaterEqual(cluster.scrape().sum("kafka_server_replicamanager_isrshrinks_total"), 3)
-            code, problems = status(cluster.members[coordinator])
+            code, problems = status(cluster.nodes[coordinator])
             self.assertEqual((code, problems - {"controllers_behind"}), (2, {"brokers_down", "under_replicated"}))
             cluster.kill(second)
-            until(PATIENCE, "a critical cluster", lambda: status(cluster.members[coordinator])[0] == 3)
+            until(PATIENCE, "a critical cluster", lambda: status(cluster.nodes[coordinator])[0] == 3)
 
     def test_a_controller_without_a_quorum_is_alive_but_not_ready(self):
         port = free_port()
-        with Quorum(self.folder, BINARY, None, dict.fromkeys((1, 2), "highwater"), dict.fromkeys((1, 2), "controller")) as quorum:
-            quorum.configure(quorum.members[1], {"highwater.http.listeners": f"http://127.0.0.1:{port}"})
+        with closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2), "highwater"), roles="controller")) as quorum:
+            quorum.nodes[1].add_settings({"highwater.http.listeners": f"http://127.0.0.1:{port}"})
             quorum.start([1])
             self.assertEqual([get(port, path)[0] for path in ("/healthz", "/readyz", "/metrics")], [200, 503, 200])
             quorum.start([2])

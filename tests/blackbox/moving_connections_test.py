@@ -8,7 +8,9 @@ import struct
 import threading
 import unittest
 
-from harness import NodeTest, kafka_wire
+from harness import NodeTest
+
+import kafka_wire
 from waiting import PATIENCE, until
 
 FIRST_TOPIC, SECOND_TOPIC = 100, 700  # requests; whoever has moved once needs 256 of one mind to move again

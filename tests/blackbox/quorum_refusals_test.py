@@ -8,7 +8,8 @@ import unittest
 
 from harness import BINARY, NodeTest, run
 from kafka_wire import Connection
-from quorums import Quorum
+from clusters import Cluster
+from node import BOTH
 
 from servers import Process
 
@@ -38,14 +39,15 @@ def text_of(path: str) -> str:
 
 
 class Refusals(NodeTest):
-    def quorum(self, dynamic: bool) -> Quorum:
-        quorum = Quorum(self.folder, BINARY, None, dict.fromkeys(IDS, "highwater"), dynamic=dynamic)
-        self.addCleanup(quorum.__exit__)
+    def quorum(self, dynamic: bool) -> Cluster:
+        quorum = Cluster(self.folder, BINARY, None, dict.fromkeys(IDS, "highwater"), roles=BOTH, dynamic=dynamic)
+        self.addCleanup(quorum.close)
+        quorum.format()
         return quorum
 
-    def refused_start(self, quorum: Quorum, number: int, *words: str) -> None:
+    def refused_start(self, quorum: Cluster, number: int, *words: str) -> None:
         """Ends by itself with one sentence, and what lay there is as it was."""
-        member = quorum.members[number]
+        member = quorum.nodes[number]
         before = kept_files(member.data)
         log = os.path.join(self.folder, "refused.log")
         process = Process([BINARY, "server", member.config], log)
@@ -59,7 +61,7 @@ class Refusals(NodeTest):
         self.assertEqual([name for name in before if after.get(name) != before[name]], [])
         os.remove(log)
 
-    def goes_on(self, quorum: Quorum, topic: str) -> None:
+    def goes_on(self, quorum: Cluster, topic: str) -> None:
         with Connection(quorum.running()[0].port) as client:
             self.assertEqual(client.create_topic(topic, 1), 0)
 
@@ -67,7 +69,7 @@ class Refusals(NodeTest):
         quorum = self.quorum(dynamic=True)
         quorum.start()
         quorum.end(2)
-        properties = os.path.join(quorum.members[2].data, "meta.properties")
+        properties = os.path.join(quorum.nodes[2].data, "meta.properties")
         whole = text_of(properties)
         other = run("format", "--random-uuid").stdout.strip()
         overwrite(properties, re.sub(r"(?m)^directory\.id=.*$", f"directory.id={other}", whole))
@@ -78,10 +80,9 @@ class Refusals(NodeTest):
 
     def test_a_voter_of_another_cluster(self) -> None:
         quorum = self.quorum(dynamic=False)
-        stranger = quorum.members[1]
+        stranger = quorum.nodes[1]
         shutil.rmtree(stranger.data)
-        other = run("format", "--random-uuid").stdout.strip()
-        self.assertEqual(run("format", "-t", other, "-c", stranger.config).returncode, 0)
+        other = stranger.format()
         quorum.start([2, 3])
         self.refused_start(quorum, 1, "belongs to another cluster", other)
         self.goes_on(quorum, "without")

@@ -1,100 +1,157 @@
 """Three nodes that elect the active controller among them, and quorums whose voters come and go. Controllers die while
 topics are made: the others go on, and nothing that was acknowledged is lost."""
 
+import re
 import signal
+import threading
 import time
 import unittest
 
-from harness import NodeTest, run
+from harness import BINARY, NodeTest, run
+
+from clusters import Cluster
 from kafka_wire import Connection
-from topic_maker import IDS, Quorum, TopicMaker
+from node import BOTH
 from waiting import PATIENCE, until
+
+IDS = (1, 2, 3)
+
+
+def voters(quorum: Cluster) -> set[int]:
+    """Empty while there is no active controller."""
+    return {int(number) for number in re.findall(r'"id": (\d+)', quorum.describe().get("CurrentVoters", ""))}
+
+
+def change_voters(quorum: Cluster, *command: str) -> bool:
+    """False if the quorum is not ready for the change yet."""
+    done = run("metadata-quorum", "--bootstrap-server", quorum.running()[0].bootstrap, *command)
+    # The last two follow a change whose response was lost with its leader.
+    assert done.returncode == 0 or re.search("Timeout|DuplicateVoter|VoterNotFound", done.stderr + done.stdout), done.stderr + done.stdout
+    return done.returncode == 0
+
+
+def add(quorum: Cluster, number: int) -> None:
+    command = ("--command-config", quorum.nodes[number].config, "add-controller")
+    until(PATIENCE, f"node {number} voting", lambda: change_voters(quorum, *command) or number in voters(quorum))
+
+
+def remove(quorum: Cluster, number: int) -> None:
+    command = ("remove-controller", "--controller-id", str(number), "--controller-directory-id", quorum.nodes[number].directory_id())
+    until(PATIENCE, f"node {number} voting no more", lambda: change_voters(quorum, *command) or number not in (voters(quorum) or {number}))
+
+
+class TopicMaker(threading.Thread):
+    """Creates one topic after the other, through any node that responds."""
+
+    def __init__(self, quorum: Cluster) -> None:
+        super().__init__()
+        self.quorum, self.ending = quorum, threading.Event()
+        self.made: list[tuple[str, float]] = []
+
+    def run(self) -> None:
+        count = 0
+        while not self.ending.is_set():
+            running = self.quorum.running()
+            try:
+                with Connection(running[count % len(running)].port, timeout=30) as client:
+                    while not self.ending.is_set():
+                        count += 1
+                        if client.create_topic(f"t{count}", 1, 10_000) == 0:
+                            self.made.append((f"t{count}", time.monotonic()))
+            except OSError:
+                time.sleep(0.005)
+
+    def more(self) -> None:
+        """Waits for ten more topics."""
+        before = len(self.made)
+        until(PATIENCE, "topics being made", lambda: len(self.made) >= before + 10)
 
 
 class ControllersTakeOver(NodeTest):
-    def knows_all(self, quorum: Quorum, maker: TopicMaker) -> None:
+    def quorum(self, settings=None, **layout):
+        quorum = Cluster(self.folder, BINARY, None, dict.fromkeys(IDS, "highwater"), settings, roles=BOTH, **layout)
+        self.addCleanup(quorum.close)
+        return quorum
+
+    def knows_all(self, quorum: Cluster, maker: TopicMaker) -> None:
         """Each node, every topic that was acknowledged."""
         names = [name for name, _ in maker.made]
         for number in IDS:
-            with Connection(quorum.ports[number]) as client:
+            with Connection(quorum.nodes[number].port) as client:
                 until(PATIENCE, f"node {number} knowing every topic that was acknowledged",
                       lambda client=client: all(error == 0 for error, _ in client.metadata(names, create=False)[1].values()))
 
     def test_the_active_controller_dies_while_topics_are_made(self) -> None:
-        quorum = Quorum(self.folder)
-        self.addCleanup(quorum.close)
-        quorum.start(*IDS)
+        quorum = self.quorum()
+        quorum.start()
         maker = TopicMaker(quorum)
         maker.start()
         try:
             for how in (signal.SIGKILL, signal.SIGTERM, signal.SIGKILL):
                 maker.more()
-                before = quorum.status()
+                before = quorum.describe()
                 victim = int(before["LeaderId"])
                 quorum.end(victim, how)
                 ended = time.monotonic()
                 maker.more()
                 pause = next(at for _, at in maker.made if at > ended) - ended
-                after = until(PATIENCE, "the quorum being described", quorum.status)
+                after = until(PATIENCE, "the quorum being described", quorum.describe)
                 self.assertNotEqual(int(after["LeaderId"]), victim)
                 elections = int(after["LeaderEpoch"]) - int(before["LeaderEpoch"])
                 print(f"{signal.Signals(how).name}: the next topic after {pause:.3f} s, {elections} epochs later")
-                quorum.start(victim)
+                quorum.start([victim])
         finally:
             maker.ending.set()
             maker.join()
         self.knows_all(quorum, maker)
 
     def test_a_quorum_grows_from_one_to_three_and_shrinks_to_another_one(self) -> None:
-        quorum = Quorum(self.folder, first=1)
-        self.addCleanup(quorum.close)
-        quorum.start(1)
+        quorum = self.quorum(dynamic=True, guests=(2, 3))
+        quorum.start([1])
         maker = TopicMaker(quorum)
         maker.start()
         try:
-            quorum.start(2, 3)
+            quorum.start([2, 3])
             for number in (2, 3):
-                quorum.add(number)
+                add(quorum, number)
                 maker.more()
-            self.assertEqual(quorum.voters(), {1, 2, 3})
+            self.assertEqual(voters(quorum), {1, 2, 3})
             leader = quorum.leader()
             quorum.end(leader, signal.SIGKILL)
             maker.more()
             self.assertNotEqual(quorum.leader(), leader)
-            quorum.start(leader)
+            quorum.start([leader])
             # The one that was first goes, whether it leads or not; then the next, of two that both have to agree.
-            quorum.remove(1)
+            remove(quorum, 1)
             maker.more()
             quorum.end(2, signal.SIGKILL)
-            quorum.start(2)
-            quorum.remove(2)
-            self.assertEqual(quorum.voters(), {3})
+            quorum.start([2])
+            remove(quorum, 2)
+            self.assertEqual(voters(quorum), {3})
             for number in (1, 2):
                 quorum.end(number, signal.SIGKILL)
             maker.more()
             self.assertEqual(quorum.leader(), 3)
-            quorum.start(1, 2)
+            quorum.start([1, 2])
         finally:
             maker.ending.set()
             maker.join()
         self.knows_all(quorum, maker)
 
     def test_controllers_join_by_themselves_when_they_may(self) -> None:
-        quorum = Quorum(self.folder, first=1, extra={"controller.quorum.auto.join.enable": "true"})
-        self.addCleanup(quorum.close)
-        quorum.start(*IDS)
-        until(PATIENCE, "all three voting", lambda: quorum.voters() == set(IDS))
+        quorum = self.quorum({"controller.quorum.auto.join.enable": "true"}, dynamic=True, guests=(2, 3))
+        quorum.start()
+        until(PATIENCE, "all three voting", lambda: voters(quorum) == set(IDS))
 
     def test_a_quorum_of_the_configuration_is_opened_for_changes(self) -> None:
-        quorum = Quorum(self.folder)
-        self.addCleanup(quorum.close)
-        quorum.start(*IDS)
+        quorum = self.quorum()
+        quorum.start()
         until(PATIENCE, "the level of the quorum rising", lambda: run(
-            "features", "--bootstrap-server", f"127.0.0.1:{quorum.ports[1]}", "upgrade", "--feature", "kraft.version=1").returncode == 0)
-        quorum.remove(3)
-        self.assertEqual(quorum.voters(), {1, 2})
-        quorum.add(3)
-        self.assertEqual(quorum.voters(), set(IDS))
+            "features", "--bootstrap-server", quorum.nodes[1].bootstrap, "upgrade", "--feature", "kraft.version=1").returncode == 0)
+        remove(quorum, 3)
+        self.assertEqual(voters(quorum), {1, 2})
+        add(quorum, 3)
+        self.assertEqual(voters(quorum), set(IDS))
 
 
 if __name__ == "__main__":

@@ -27,19 +27,12 @@ def configure_group(speaker, group, settings):
     succeed(speaker, ALTER_CONFIGS, 1, {"Resources": [{"ResourceType": 32, "ResourceName": group, "Configs": configs}]})
 
 
-class SmallCluster(MonitoredCluster):
-    def configure(self, member, settings):
-        super().configure(member, settings)
-        with open(member.config, "a", encoding="utf-8") as file:
-            file.write("share.coordinator.state.topic.num.partitions=3\n")
-
-
 class ShareAndStreamsGroups(NodeTest):
     def speaker(self, port, **options):
         return self.enterContext(closing(Speaker(port, **options)))
 
     def coordinator(self, cluster, group):
-        found = succeed(self.speaker(cluster.members[1].port), 10, 4, {"KeyType": 0, "CoordinatorKeys": [group]})
+        found = succeed(self.speaker(cluster.nodes[1].port), 10, 4, {"KeyType": 0, "CoordinatorKeys": [group]})
         speaker = self.speaker(found["Coordinators"][0]["Port"])
         find_coordinator(speaker, group)
         return speaker
@@ -52,8 +45,8 @@ class ShareAndStreamsGroups(NodeTest):
         return node, admin
 
     def test_share_offsets_lag_and_deletion_across_brokers(self):
-        cluster = self.enterContext(SmallCluster(self.folder, BINARY))
-        cluster.start_with_topic()
+        cluster = self.enterContext(MonitoredCluster(self.folder, BINARY, {"share.coordinator.state.topic.num.partitions": "3"}))
+        cluster.create_orders()
         cluster.transfer(10)
         speaker = self.coordinator(cluster, "work")
         succeed(speaker, ALTER_SHARE_OFFSETS, 0, start_offsets("work", "orders", {0: 1, 1: 2}))

@@ -16,7 +16,7 @@ from harness import BINARY, NodeTest, run
 from certificates import Authority, connect_tls, write_properties
 from config_requests import BROKER, SET, incremental_alter
 from kafka_wire import leader_of, produce_when_led
-from quorums import Quorum
+from clusters import Cluster
 from waiting import PATIENCE, until
 
 FIXTURES = Path(__file__).parent.parent / "fixtures" / "tls"
@@ -107,9 +107,8 @@ class Traffic(TlsTest):
         settings = {"listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:SSL", "ssl.client.auth": "required", **own,
                     **{f"listener.name.controller.{key}": value for key, value in controllers.items()},
                     "transaction.state.log.num.partitions": "1", "min.insync.replicas": "3"}
-        with Quorum(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), roles={3: "broker"}, settings=settings) as quorum:
-            quorum.start()
-            self.port = quorum.members[3].port
+        with Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings, roles={3: "broker"}) as quorum:
+            self.port = quorum.nodes[3].port
             until(PATIENCE, "three brokers", lambda: "3 brokers" in self.kcat("-L"))
             done = self.tool(own, "topics", "--create", "--topic", "t", "--replica-assignment", "1:2:3,2:3:1,3:1:2")
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

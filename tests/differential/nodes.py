@@ -3,19 +3,18 @@
 import os
 import socket
 import struct
-import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from servers import Server, free_port, write_config  # noqa: E402
+from node import Node as ServerNode  # noqa: E402
+from servers import Apache  # noqa: E402
 
 from environment import Environment  # noqa: E402
 
 CLUSTER_ID = "ZGlmZmVyZW50aWFsLXRlcw"
 ANSWER_SECONDS = 15
-START_SECONDS = 180
 CLOSED, SILENT, WAITING = "closed", "silent", "waits for others"
 
 SETTINGS = {
@@ -131,24 +130,13 @@ class Pair:
         self.apache = self.start_one("apache", os.path.join(folder, "apache"))
 
     def start_one(self, name, folder):
-        os.makedirs(folder)
-        config, data = os.path.join(folder, "server.properties"), os.path.join(folder, "data")
-        port, controller_port = free_port(), free_port()
         # One core at first, then several: what belongs to a core must not be seen from outside but where wanted.py says so.
         apache = name == "apache" or self.binary == "apache"
         cores = {} if apache else {"highwater.cores": "1" if self.starts % 2 else "2"}
-        write_config(config, [data], port, controller_port, SETTINGS | cores)
-        log4j = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support", "apache", "log4j2.yaml")
-        java = ["java", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", f"-Dlog4j2.configurationFile={log4j}",
-                "-cp", f"{self.jars}/*"]
-        arguments = ["format", "-t", CLUSTER_ID, "-c", config, "--standalone"]
-        if apache:
-            subprocess.run(java + ["kafka.tools.StorageTool"] + arguments, check=True, capture_output=True)
-            command = java[:1] + ["-Dkafka.log.level=INFO"] + java[1:] + ["kafka.Kafka", config]
-        else:
-            subprocess.run([self.binary] + arguments, check=True, capture_output=True)
-            command = [self.binary, "server", config]
-        return Node(name, Server(command, port, os.path.join(folder, "log"), START_SECONDS), data, controller_port)
+        java = Apache(self.jars, folder, ["-Xmx768m", "-XX:TieredStopAtLevel=1"])
+        node = ServerNode(folder, self.binary, SETTINGS | cores, apache=java, kind="apache" if apache else "highwater")
+        node.format(CLUSTER_ID)
+        return Node(name, node.start(), node.data, node.controller_port)
 
     def nodes(self):
         return self.apache, self.highwater

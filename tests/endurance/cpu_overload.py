@@ -19,7 +19,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from kafka_wire import Connection  # noqa: E402
 from leader_changes import create_led_by  # noqa: E402
-from quorums import Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH  # noqa: E402
 from waiting import PATIENCE  # noqa: E402
 
 # Ends by itself, even if this script is killed.
@@ -28,7 +29,7 @@ BUSY = "import sys, time\nend = time.monotonic() + float(sys.argv[1])\nwhile tim
 
 def changes(quorum):
     """Since the cluster was created, by its metadata log."""
-    files = ",".join(sorted(glob.glob(f"{quorum.members[quorum.leader()].metadata}/*.log")))
+    files = ",".join(sorted(glob.glob(f"{quorum.nodes[quorum.leader()].metadata}/*.log")))
     dump = subprocess.run([quorum.binary, "dump-log", "--cluster-metadata-decoder", "--files", files], capture_output=True, text=True,
                           check=True, timeout=PATIENCE).stdout
     if "PARTITION_RECORD" not in dump:
@@ -39,7 +40,7 @@ def changes(quorum):
         "leader elections": sum('"leader":' in line for line in partition_changes),
         "fenced brokers": len(re.findall(r'"brokerEpoch":\d+,"fenced":1', dump)),
         "ISR changes": sum('"isr":' in line for line in partition_changes),
-        "suspicions": sum(member.process.output.count("has not responded for") for member in quorum.members.values()),
+        "suspicions": sum(member.process.output.count("has not responded for") for member in quorum.nodes.values()),
     })
 
 
@@ -47,7 +48,7 @@ def write_for(quorum, seconds, writes_per_second):
     """Returns the latency of each write, the number of failed ones, and the load averages."""
     latencies, failures, loads = [], 0, []
     with ExitStack() as stack:
-        connections = {number: stack.enter_context(Connection(member.port)) for number, member in quorum.members.items()}
+        connections = {number: stack.enter_context(Connection(member.port)) for number, member in quorum.nodes.items()}
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             for number, connection in connections.items():
@@ -69,8 +70,7 @@ def main():
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-overload-"))
         kinds = dict.fromkeys((1, 2, 3), "highwater")
-        quorum = stack.enter_context(Quorum(folder, arguments.binary, None, kinds, settings={"min.insync.replicas": "2"}))
-        quorum.start()
+        quorum = stack.enter_context(Cluster(folder, arguments.binary, None, kinds, {"min.insync.replicas": "2"}, roles=BOTH))
         for number in kinds:
             create_led_by(quorum, f"led-by-{number}", number)
         before = changes(quorum)

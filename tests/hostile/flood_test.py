@@ -20,7 +20,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
 from cpu_time import cpu_seconds, loop_seconds  # noqa: E402
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 from speech import Batch, Connection, create_topic, metadata, produce  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -170,7 +170,7 @@ def main():
     parser.add_argument("--strict", action="store_true", help="also judge rates and latency; needs a quiet machine")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater-flood-") as folder:
-        node = Highwater(arguments.binary, folder, {"highwater.cores": "1", "log.durability": "page-cache"})
+        node = Node(folder, arguments.binary, {"highwater.cores": "1", "log.durability": "page-cache"})
         node.format()
         server = node.start()
         try:

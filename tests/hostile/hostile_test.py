@@ -18,7 +18,7 @@ import asked  # noqa: E402
 import batches  # noqa: E402
 import frames  # noqa: E402
 import groups  # noqa: E402
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 from speech import Connection, create_topic, metadata  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -128,7 +128,7 @@ def main():
     # On a busy machine requests arrive in bursts, and jemalloc returns the pages of a burst only while the process allocates.
     os.environ["MALLOC_CONF"] = "background_thread:true,dirty_decay_ms:1000"
     with tempfile.TemporaryDirectory(prefix="highwater-hostile-") as folder:
-        node = Highwater(arguments.binary, folder, {
+        node = Node(folder, arguments.binary, {
             "highwater.request.read.timeout.ms": str(int(Target.read_timeout * 1000)),
             "log.cleaner.enable": "false",
             **groups.SETTINGS,

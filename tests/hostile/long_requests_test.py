@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import long_requests  # noqa: E402
 from cpu_time import loop_seconds  # noqa: E402
-from servers import Highwater  # noqa: E402
+from node import Node  # noqa: E402
 from speech import API_VERSIONS, Connection, create_topic, header, metadata  # noqa: E402
 from waiting import PATIENCE  # noqa: E402
 
@@ -104,7 +104,7 @@ def main():
     parser.add_argument("--measure", action="store_true")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater-long-") as folder:
-        node = Highwater(arguments.binary, folder, {"highwater.cores": "1", "log.cleaner.enable": "false"})
+        node = Node(folder, arguments.binary, {"highwater.cores": "1", "log.cleaner.enable": "false"})
         node.format()
         server = node.start()
         try:

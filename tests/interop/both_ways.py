@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import group_client  # noqa: E402
 from cell import Cell, Conversation, run_alone  # noqa: E402
-from servers import format_directories  # noqa: E402
+from node import OTHER  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 SETTINGS = {
@@ -35,7 +35,6 @@ SETTINGS = {
     "group.consumer.session.timeout.ms": "1800000",
     "offsets.retention.check.interval.ms": "1000",
 }
-OTHER = {"apache": "highwater", "highwater": "apache"}
 # Apache always reads the metadata log as if it had not been closed.
 RECOVERY = re.compile(r"Recovering unflushed segment|Attempting recovery for all logs|no clean shutdown file|corrupt|orphaned|"
                       r"Corruption|truncating|Could not find|Found invalid|Deleting all segments|Reloading from producer snapshot"
@@ -218,14 +217,8 @@ def run(binary, apache, folder, first, times, log, other=None, groups=True, kill
 
 
 def format_cell(cell, first):
-    if first == "highwater":
-        format_directories(cell.binary, cell.config)
-        return
-    made = cell.apache.run("kafka.tools.StorageTool", "random-uuid")
-    cluster = made.stdout.decode().strip().split("\n")[-1]
-    done = cell.apache.run("kafka.tools.StorageTool", "format", "-t", cluster, "-c", cell.config, "--standalone")
-    if done.returncode != 0:
-        raise RuntimeError(f"Apache's format ended with {done.returncode}: {done.stderr[-500:]!r}")
+    cell.kind = first
+    cell.format()
 
 
 def main():

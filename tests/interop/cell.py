@@ -5,7 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
-from servers import Apache, Server, free_port, write_config
+from node import Node
+from servers import Apache
 
 DIRECTORIES = ("first", "second")
 
@@ -60,31 +61,23 @@ class Conversation:
         self.log.close()
 
 
-class Cell:
-    """Two log directories below `root`; the configuration is good for both servers."""
+def log_dirs(root):
+    return {"log.dirs": ",".join(os.path.join(root, name) for name in DIRECTORIES)}
+
+
+class Cell(Node):
+    """A node with two log directories below `root`, and a log file for each kind of server."""
 
     def __init__(self, binary, apache, folder, settings):
-        self.binary, self.apache, self.folder, self.settings = os.path.abspath(binary), apache, folder, settings
-        self.port, self.controller_port = free_port(), free_port()
         self.root = os.path.join(folder, "real")
-        self.config = self.configure(self.root, self.port, self.controller_port)
-
-    @property
-    def bootstrap(self):
-        return f"127.0.0.1:{self.port}"
+        super().__init__(folder, binary, settings | log_dirs(self.root), apache=apache)
 
     def log_path(self, kind):
         return os.path.join(self.folder, f"{kind}.log")
 
-    def configure(self, root, port, controller_port):
-        path = root + ".properties"
-        write_config(path, [os.path.join(root, name) for name in DIRECTORIES], port, controller_port, self.settings)
-        return path
-
-    def start(self, kind):
-        if kind == "apache":
-            return self.apache.start(self.folder, self.config, self.port)
-        return Server([self.binary, "server", self.config], self.port, self.log_path(kind), 30)
+    def launch(self):
+        self.log = self.log_path(self.kind)
+        return super().launch()
 
     def serve(self, kind, work):
         """A server from its start to its clean stop; `work` gets a BothWays program that talks to it."""

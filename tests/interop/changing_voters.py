@@ -28,7 +28,8 @@ from mixed_quorum import (  # noqa: E402
     tree,
     without_leftovers,
 )
-from quorums import OTHER, Member, Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH, OTHER, Node  # noqa: E402
 from servers import Apache  # noqa: E402
 from tools import Runner  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -37,20 +38,15 @@ HOSTS, GUEST = (1, 2, 3), 4
 TOPICS = 200
 
 
-def directory_id(member: Member) -> str:
-    with open(os.path.join(member.data, "meta.properties"), encoding="utf-8") as file:
-        return next(line.strip().split("=", 1)[1] for line in file if line.startswith("directory.id="))
-
-
-def let_in(quorum: Quorum, runner: Runner, guest: Member) -> None:
+def let_in(quorum: Cluster, runner: Runner, guest: Node) -> None:
     """It has to have caught up: the tool says so until it has."""
-    ask(runner, "--bootstrap-server", quorum.members[1].bootstrap, "--command-config", guest.config, "add-controller")
+    ask(runner, "--bootstrap-server", quorum.nodes[1].bootstrap, "--command-config", guest.config, "add-controller")
     quorum.guests.discard(guest.number)
 
 
-def let_out(quorum: Quorum, runner: Runner, guest: Member) -> None:
-    ask(runner, "--bootstrap-controller", quorum.members[1].controller, "remove-controller", "--controller-id", str(guest.number),
-        "--controller-directory-id", directory_id(guest))
+def let_out(quorum: Cluster, runner: Runner, guest: Node) -> None:
+    ask(runner, "--bootstrap-controller", quorum.nodes[1].controller, "remove-controller", "--controller-id", str(guest.number),
+        "--controller-directory-id", guest.directory_id())
     quorum.guests.add(guest.number)
 
 
@@ -60,7 +56,7 @@ def ask(runner: Runner, *arguments: str) -> None:
         raise RuntimeError(f"kafka-metadata-quorum {' '.join(arguments)}: {status} {out}{error}")
 
 
-def metadata_up_to(member: Member, end: int) -> Iterator[bytes]:
+def metadata_up_to(member: Node, end: int) -> Iterator[bytes]:
     """The node's metadata log up to offset `end`. If the log begins behind a snapshot, that snapshot comes first."""
     log = [(int.from_bytes(batch[:8], "big"), batch) for batch in batches(member.metadata)]
     begin = log[0][0]
@@ -81,13 +77,13 @@ def apache_tree(runner: Runner, path: str) -> list[str]:
     return without_leftovers(said)
 
 
-def check_trees(quorum: Quorum, runner: Runner, end: int, folder: str) -> int:
+def check_trees(quorum: Cluster, runner: Runner, end: int, folder: str) -> int:
     """Checks that Apache's shell shows the same metadata for every node; returns how many lines.
 
     Apache's shell may answer while it still loads (MetadataShell.waitUntilCaughtUp returns after the first image), so it is asked
     again until it shows what our shell shows of node 1."""
     expected: list[str] = []
-    for member in quorum.members.values():
+    for member in quorum.nodes.values():
         path = os.path.join(folder, f"{member.number:020}.log")
         with open(path, "wb") as file:
             file.writelines(metadata_up_to(member, end))
@@ -97,12 +93,11 @@ def check_trees(quorum: Quorum, runner: Runner, end: int, folder: str) -> int:
     return len(expected)
 
 
-def play(quorum: Quorum, folder: str, runner: Runner, log: TextIO) -> str:
+def play(quorum: Cluster, folder: str, runner: Runner, log: TextIO) -> str:
     def tell(what: str) -> None:
         print(f"{time.monotonic() - begun:6.1f} s  {what}", file=log, flush=True)
 
-    begun, guest = time.monotonic(), quorum.members[GUEST]
-    quorum.start()
+    begun, guest = time.monotonic(), quorum.nodes[GUEST]
     tell(f"node {quorum.leader()} leads, node {GUEST} ({guest.kind}) looks on")
     maker = TopicMaker(quorum)
     maker.start()
@@ -134,8 +129,8 @@ def run(binary: str, apache: Apache, classes: str, folder: str, log: TextIO, kin
     """Raises RuntimeError with what went wrong; else says what was compared. `kind` is the guest's."""
     runner = Runner(apache.jars, classes)
     try:
-        with Quorum(folder, binary, apache, {**dict.fromkeys(HOSTS, OTHER[kind]), GUEST: kind}, dynamic=True, settings=SETTINGS,
-                    guests=[GUEST]) as quorum:
+        kinds = {**dict.fromkeys(HOSTS, OTHER[kind]), GUEST: kind}
+        with Cluster(folder, binary, apache, kinds, SETTINGS, roles=BOTH, dynamic=True, guests=[GUEST]) as quorum:
             return play(quorum, folder, runner, log)
     except AssertionError as problem:
         raise RuntimeError(str(problem)) from None

@@ -5,7 +5,7 @@ import os
 import subprocess
 
 import old_broker
-from servers import Highwater
+from node import Node
 from waiting import PATIENCE, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -17,10 +17,10 @@ def broker(release, binary, apache, folder):
     """Yields the address of a running Apache broker."""
     with contextlib.ExitStack() as running:
         if release == "4.3":
-            node = Highwater(binary, folder, {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
-                                              "auto.create.topics.enable": "false"})
+            settings = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "auto.create.topics.enable": "false"}
+            node = Node(folder, binary, settings, apache=apache)
             node.format()
-            running.callback(apache.start(folder, node.config, node.port).kill)
+            running.callback(node.start("apache").kill)
         else:
             node = old_broker.OldBroker(old_broker.jars(HERE, "old" if release == "2.8" else release), folder)
             running.callback(node.stop, "killed")

@@ -86,8 +86,7 @@ class Sides:
             server.kill()
 
     def throttle(self, bytes_per_second: str) -> None:
-        self.cell.settings["log.cleaner.io.max.bytes.per.second"] = bytes_per_second
-        self.cell.configure(self.cell.root, self.cell.port, self.cell.controller_port)
+        self.cell.add_settings({"log.cleaner.io.max.bytes.per.second": bytes_per_second})
 
     def interrupt(self) -> int:
         """Kills our node whenever it has begun to write a segment anew, as long as there is one to write; how often."""
@@ -147,7 +146,7 @@ def compare(name: str, ours: tuple[list[str], dict[str, list[bytes]]], theirs: t
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
     """Raises RuntimeError with the first difference; else what was compared."""
-    cell = Cell(binary, apache, folder, dict(SETTINGS))
+    cell = Cell(binary, apache, folder, SETTINGS)
     format_cell(cell, "apache")
     sides = Sides(cell, apache, log)
     sides.serve("apache", lambda program: program("fill"))

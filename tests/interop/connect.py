@@ -28,7 +28,8 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 import corpus as corpora  # noqa: E402
 from cell import run_alone  # noqa: E402
 from programs import CommittedReader, Programs  # noqa: E402
-from quorums import Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH  # noqa: E402
 from servers import Apache, Server, free_port  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 from word_count import LONG, VICTIMS, await_in_sync  # noqa: E402
@@ -202,8 +203,7 @@ def run(binary: str, apache: Apache, folder: str, jdbc: str, count: int, rounds:
         os.symlink(jdbc, os.path.join(plugins, "jdbc"))
     database = Database(folder) if jdbc and Database.is_there() else None
     try:
-        with Quorum(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), settings=SETTINGS) as quorum:
-            quorum.start()
+        with Cluster(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH) as quorum:
             servers = ",".join(member.bootstrap for member in quorum.brokers())
             subprocess.run([quorum.binary, "topics", "--bootstrap-server", servers, "--create", "--topic", TOPIC], check=True, capture_output=True,
                            timeout=PATIENCE)

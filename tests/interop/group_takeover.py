@@ -17,7 +17,6 @@ from group_client import COMMIT, FETCH, LIST, Speaker, find_coordinator  # noqa:
 from group_members import (ALTER_SHARE_OFFSETS, SHARE_DESCRIBE, STREAMS_DESCRIBE, ShareMember, StreamsMember, counting_topology,  # noqa: E402
                            share_starts, start_offsets)
 from kafka_wire import record_batch  # noqa: E402
-from servers import format_directories  # noqa: E402
 from share_session import ACCEPT, RELEASE, ShareSession  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -100,7 +99,7 @@ class Groups:
 
 def run(binary, apache, folder):
     cell = Cell(binary, apache, folder, SETTINGS)
-    format_directories(cell.binary, cell.config)
+    cell.format()
     kept, topic_id = [], None
     for turn, kind in enumerate(("apache", "highwater", "apache")):
         server = cell.start(kind)

@@ -49,7 +49,8 @@ import silent_apache  # noqa: E402
 import takeover  # noqa: E402
 import tools  # noqa: E402
 import word_count  # noqa: E402
-from servers import Apache, Highwater, Server, write_config  # noqa: E402
+from node import Node  # noqa: E402
+from servers import Apache  # noqa: E402
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 SMOKE_RECORDS = 5_000
@@ -197,21 +198,21 @@ def dump_log(report, apache, data):
 
 def apache_serves(report, apache, node, topics, corpus):
     """Apache's own server on a copy of the directory: it starts and serves equal bytes."""
-    copy = os.path.join(node.folder, "apache")
-    shutil.copytree(node.data, os.path.join(copy, "data"))
-    config = os.path.join(copy, "server.properties")
-    write_config(config, [os.path.join(copy, "data")], node.port, node.controller_port, node.extra)
+    copy = Node(os.path.join(node.folder, "apache"), node.binary, node.settings, apache=apache, kind="apache")
+    shutil.copytree(node.data, copy.data)
+    # The metadata log holds the addresses.
+    copy.port, copy.controller_port = node.port, node.controller_port
+    copy.configure(node.settings)
     try:
-        server = apache.start(copy, config, node.port)
+        server = copy.start()
     except RuntimeError as problem:
-        with open(os.path.join(copy, "apache.log"), encoding="utf-8", errors="replace") as log:
-            report.check("Apache starts on our directory", f"{problem}: {log.read()[-1500:]}")
+        report.check("Apache starts on our directory", str(problem))
         return
     report.check("Apache starts on our directory", None)
     for topic in topics:
         report.check(f"Apache serves {topic} from our directory", kcat_digest(server.bootstrap, topic, corpus))
     server.stop()
-    with open(os.path.join(copy, "apache.log"), encoding="utf-8", errors="replace") as log:
+    with open(copy.log, encoding="utf-8", errors="replace") as log:
         recovered = [line for line in log if "Recovering unflushed segment" in line and "__cluster_metadata" not in line]
     # Apache always reads the metadata log as if it had not been closed.
     report.check("Apache found nothing to recover", None if not recovered else recovered[0].strip())
@@ -377,9 +378,9 @@ def run(arguments, report, folder):
 
 def clients_and_tools(arguments, report, folder, corpus, apache):
     full = arguments.mode == "full"
-    node = Highwater(arguments.binary, folder, clients.SETTINGS)
+    node = Node(folder, arguments.binary, clients.SETTINGS)
     node.format()
-    server: Server = node.start()
+    server = node.start()
     try:
         ways = variants(arguments.mode)
         for topic, codec, acks, idempotent in ways:
@@ -430,7 +431,7 @@ def main():
         run(arguments, report, folder)
     except (RuntimeError, subprocess.SubprocessError, OSError) as problem:
         report.check("interop", repr(problem)[:800])
-        log = os.path.join(folder, "highwater.log")
+        log = os.path.join(folder, "log")
         if os.path.exists(log):
             with open(log, encoding="utf-8", errors="replace") as file:
                 print(file.read()[-3000:])

@@ -6,7 +6,7 @@ import struct
 import threading
 
 from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
-from servers import Highwater
+from node import Node
 
 TOPIC = "large"
 ACKNOWLEDGED = 100
@@ -54,10 +54,10 @@ def check_log(connection, batches):
 def run(binary, apache, folder):
     draws = random.Random(1)
     batches = [record_batch([draws.randbytes(size)]) for size in (140_001, 3000, 200_000)]
-    node = Highwater(binary, folder)
+    node = Node(folder, binary, apache=apache)
     node.format()
     write_and_kill(node, batches)
-    server = apache.start(folder, node.config, node.port)
+    server = node.start("apache")
     try:
         with Connection(node.port) as connection:
             end = check_log(connection, batches)

@@ -16,7 +16,8 @@ sys.path[:0] = [str(HERE.parent / "support"), str(HERE / "clients")]
 import catalogue  # noqa: E402
 from identity_providers import Kdc, OAuthProvider, SigningKey  # noqa: E402
 from sasl_client import SCRAM, SECURITY, client_settings, jaas, password_settings, scram_arguments  # noqa: E402
-from servers import Apache, Server, free_port, write_config  # noqa: E402
+from node import Node  # noqa: E402
+from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 PASSWORDS = ("PLAIN", *SCRAM)
@@ -32,10 +33,7 @@ producer.flush(60)"""
 class Logins:
     def __init__(self, binary: str, jars: str, classes: str, folder: str, kdc: Kdc, provider: OAuthProvider) -> None:
         self.binary, self.folder, self.kdc, self.provider = os.path.abspath(binary), folder, kdc, provider
-        self.port = free_port()
-        self.bootstrap = f"localhost:{self.port}"
         self.environment = os.environ | kdc.environment | {"no_proxy": "127.0.0.1"}
-        self.config = os.path.join(folder, "server.properties")
         self.files: dict[str, str] = {}  # of client settings, by mechanism
         self.token: list[str] = []  # id and HMAC
         self.count = 0
@@ -44,6 +42,9 @@ class Logins:
         self.apache = Apache(jars, classes, [
             "-XX:TieredStopAtLevel=1", f"-Djdk.net.hosts.file={hosts}", f"-Djava.security.krb5.conf={kdc.environment['KRB5_CONFIG']}",
             f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={provider.url}/keys,{provider.url}/token"])
+        self.node = Node(folder, binary, apache=self.apache)
+        self.node.environment = self.environment
+        self.bootstrap = f"localhost:{self.node.port}"
 
     def expect(self, wanted: str, *command: str) -> str:
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=2 * PATIENCE, env=self.environment)
@@ -59,19 +60,18 @@ class Logins:
         Path(self.files[name]).write_text("".join(f"{key}={value}\n" for key, value in settings.items()), encoding="utf-8")
 
     def configure(self) -> None:
-        controller, prefix = free_port(), "listener.name.sasl_plaintext"
+        prefix = "listener.name.sasl_plaintext"
         service = {"sasl.kerberos.service.name": "kafka"}
         entries = {"PLAIN": {"username": "ann", "password": "ann-secret", "user_ann": "ann-secret"}, SCRAM[0]: {}, SCRAM[1]: {},
                    "OAUTHBEARER": {}, "GSSAPI": self.kdc.options("kafka/localhost")}
-        write_config(self.config, [os.path.join(self.folder, "data")], self.port, controller, self.provider.broker_settings() | service | {
-            "listeners": f"SASL_PLAINTEXT://127.0.0.1:{self.port},CONTROLLER://127.0.0.1:{controller}",
+        self.node.configure(self.provider.broker_settings() | service | {
             "advertised.listeners": f"SASL_PLAINTEXT://{self.bootstrap}", "inter.broker.listener.name": "SASL_PLAINTEXT",
             "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
             "sasl.enabled.mechanisms": ",".join(entries), "sasl.mechanism.inter.broker.protocol": "PLAIN",
             "connections.max.reauth.ms": "3000", "delegation.token.secret.key": "token-key-secret",
             f"{prefix}.oauthbearer.sasl.server.callback.handler.class": f"{SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler",
         } | {f"{prefix}.{name.lower()}.sasl.jaas.config": jaas(name, **options) for name, options in entries.items()})
-        self.expect("", self.binary, "format", "-t", "c2FzbC10ZXN0LWNsdXN0ZQ", "-c", self.config, "--standalone", *scram_arguments("ann"))
+        self.node.format(None, *scram_arguments("ann"))
         for name in PASSWORDS:
             self.add_client(name, password_settings(name, "ann"))
         self.add_client("GSSAPI", client_settings("GSSAPI", **self.kdc.options("ann")) | service)
@@ -127,7 +127,7 @@ def run(binary: str, jars: str, classes: str, folder: str) -> str:
         provider = stack.enter_context(contextlib.closing(OAuthProvider(SigningKey(folder, "key", "RS256"))))
         logins = Logins(binary, jars, classes, folder, kdc, provider)
         logins.configure()
-        ours = Server([logins.binary, "server", logins.config], logins.port, os.path.join(folder, "highwater.log"), environment=logins.environment)
+        ours = logins.node.start()
         stack.callback(ours.kill)
         table = logins.create_token()
         logins.java()
@@ -141,7 +141,8 @@ def run(binary: str, jars: str, classes: str, folder: str) -> str:
         ours.stop()
         at_highwater = logins.count
 
-        theirs = logins.apache.start(folder, logins.config, logins.port)
+        logins.node.log, logins.node.environment = os.path.join(folder, "apache.log"), None
+        theirs = logins.node.start("apache")
         stack.callback(theirs.kill)
         until(PATIENCE, "Apache Kafka's start", lambda: "Kafka Server started" in theirs.output)
         logins.our_tools(table)

@@ -11,7 +11,8 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 from group_client import DESCRIBE, Speaker  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
-from servers import Apache, Highwater, Process  # noqa: E402
+from node import Node  # noqa: E402
+from servers import Apache, Process  # noqa: E402
 from shared_group import assigned  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -32,7 +33,7 @@ def settled(speaker: Speaker, group: str, count: int) -> Owners:
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
     with contextlib.ExitStack() as stack:
-        node = Highwater(binary, folder, {"offsets.topic.num.partitions": "1"})
+        node = Node(folder, binary, {"offsets.topic.num.partitions": "1"})
         node.format()
         server = node.start()
         stack.callback(server.kill)

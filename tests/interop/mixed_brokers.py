@@ -16,7 +16,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 from cell import Conversation, run_alone  # noqa: E402
-from clusters import Cluster, Node  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import Node  # noqa: E402
 from log_files import batches  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402

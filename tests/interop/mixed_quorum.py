@@ -24,7 +24,8 @@ from cell import run_alone  # noqa: E402
 from config_requests import SET, TOPIC, describe, incremental_alter  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
 from log_files import batches  # noqa: E402
-from quorums import BOTH, Member, Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH, Node  # noqa: E402
 from servers import Apache  # noqa: E402
 from tools import Runner  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -57,7 +58,7 @@ def ask(client: Connection, what: str, topic: str, value: str) -> int:
 class TopicMaker(threading.Thread):
     """Makes topics, changes them, and deletes every third, through whichever broker answers."""
 
-    def __init__(self, quorum: Quorum) -> None:
+    def __init__(self, quorum: Cluster) -> None:
         super().__init__(daemon=True)
         self.quorum, self.ending = quorum, threading.Event()
         self.there: dict[str, str] = {}  # name -> retention.ms
@@ -108,7 +109,7 @@ class TopicMaker(threading.Thread):
         self.join()
 
 
-def let_lead(quorum: Quorum, maker: TopicMaker, chosen: int) -> None:
+def let_lead(quorum: Cluster, maker: TopicMaker, chosen: int) -> None:
     """One of the others misses what is committed without it, then the second dies: only `chosen` has everything."""
     others = [member.number for member in quorum.voters() if member.number != chosen]
     if quorum.leader() == others[0]:
@@ -125,7 +126,7 @@ def let_lead(quorum: Quorum, maker: TopicMaker, chosen: int) -> None:
     maker.more()
 
 
-def check_descriptions(quorum: Quorum, runner: Runner) -> None:
+def check_descriptions(quorum: Cluster, runner: Runner) -> None:
     """Every node names the same quorum, and every voter keeps up."""
 
     def told() -> set[tuple[str, ...]]:
@@ -141,7 +142,7 @@ def check_descriptions(quorum: Quorum, runner: Runner) -> None:
         raise RuntimeError(f"kafka-metadata-quorum describe --replication: {status} {out}{error}")
 
 
-def check_topics(quorum: Quorum, maker: TopicMaker) -> None:
+def check_topics(quorum: Cluster, maker: TopicMaker) -> None:
     """Each broker shows every change that was acknowledged."""
     for member in quorum.brokers():
         with Connection(member.port) as client:
@@ -157,26 +158,26 @@ def check_topics(quorum: Quorum, maker: TopicMaker) -> None:
                     raise RuntimeError(f"node {member.number} ({member.kind}) shows {entries} of {name}, not {maker.there[name]}: {error}")
 
 
-def by_offset(member: Member) -> dict[int, bytes]:
+def by_offset(member: Node) -> dict[int, bytes]:
     return {int.from_bytes(batch[:8], "big"): batch for batch in batches(member.metadata)}
 
 
-def check_logs(quorum: Quorum) -> tuple[dict[int, bytes], int]:
+def check_logs(quorum: Cluster) -> tuple[dict[int, bytes], int]:
     """All batches of the log, equal wherever two nodes have them up to where the shortest ends; that end."""
-    logs = {member.number: by_offset(member) for member in quorum.members.values()}
+    logs = {member.number: by_offset(member) for member in quorum.nodes.values()}
     end = min(max(log) for log in logs.values())
     whole: dict[int, bytes] = {}
     for number, log in logs.items():
         for offset, batch in log.items():
             if offset <= end and whole.setdefault(offset, batch) != batch:
-                raise RuntimeError(f"node {number} ({quorum.members[number].kind}) has another batch at offset {offset} of the metadata log")
+                raise RuntimeError(f"node {number} ({quorum.nodes[number].kind}) has another batch at offset {offset} of the metadata log")
         missing = [offset for offset in whole if min(log) <= offset <= end and offset not in log]
         if missing:
-            raise RuntimeError(f"node {number} ({quorum.members[number].kind}) lacks the batch at offset {missing[0]} of the metadata log")
+            raise RuntimeError(f"node {number} ({quorum.nodes[number].kind}) lacks the batch at offset {missing[0]} of the metadata log")
     return whole, end
 
 
-def tree(quorum: Quorum, path: str) -> list[str]:
+def tree(quorum: Cluster, path: str) -> list[str]:
     said = []
     for command in SHELL:
         done = subprocess.run([quorum.binary, "metadata-shell", "--snapshot", path, *command.split()], capture_output=True, text=True, timeout=PATIENCE)
@@ -193,10 +194,10 @@ def without_leftovers(said: list[str]) -> list[str]:
     return [line for line in said if not line.startswith("/image/configs/TOPIC:") or line.split("/")[3].removeprefix("TOPIC:") in topics]
 
 
-def check_snapshots(quorum: Quorum, whole: dict[int, bytes], folder: str) -> int:
+def check_snapshots(quorum: Cluster, whole: dict[int, bytes], folder: str) -> int:
     """How many snapshots there are; each says the same as the log up to its end, whoever wrote it."""
     count = 0
-    for member in quorum.members.values():
+    for member in quorum.nodes.values():
         before = count
         for path in sorted(glob.glob(f"{member.metadata}/*.checkpoint")):
             end = int(os.path.basename(path)[:20])
@@ -215,23 +216,22 @@ def check_snapshots(quorum: Quorum, whole: dict[int, bytes], folder: str) -> int
     return count
 
 
-def stop_and_compare(quorum: Quorum, maker: TopicMaker) -> tuple[dict[int, bytes], int]:
+def stop_and_compare(quorum: Cluster, maker: TopicMaker) -> tuple[dict[int, bytes], int]:
     """What check_logs() gives, of logs that nobody writes any more. The leader stops last: it has everything."""
     if maker.problem:
         raise RuntimeError(maker.problem)
     check_topics(quorum, maker)
     leader = quorum.leader()
-    for number in sorted(quorum.members, key=lambda number: number == leader):
+    for number in sorted(quorum.nodes, key=lambda number: number == leader):
         quorum.kill(number)
     return check_logs(quorum)
 
 
-def play(quorum: Quorum, folder: str, runner: Runner, log: TextIO) -> str:
+def play(quorum: Cluster, folder: str, runner: Runner, log: TextIO) -> str:
     def tell(what: str) -> None:
         print(f"{time.monotonic() - begun:6.1f} s  {what}", file=log, flush=True)
 
     begun = time.monotonic()
-    quorum.start()
     tell(f"node {quorum.leader()} leads first")
     maker = TopicMaker(quorum)
     maker.start()
@@ -259,7 +259,7 @@ def run(binary: str, apache: Apache, classes: str, folder: str, log: TextIO, kin
         roles |= {11: "broker", 12: "broker"}
     runner = Runner(apache.jars, classes)
     try:
-        with Quorum(folder, binary, apache, chosen, roles, dynamic, SETTINGS | dict(extra or {})) as quorum:
+        with Cluster(folder, binary, apache, chosen, SETTINGS | dict(extra or {}), roles=roles, dynamic=dynamic) as quorum:
             try:
                 return play(quorum, folder, runner, log)
             except AssertionError as problem:

@@ -12,7 +12,7 @@ import subprocess
 import log_files
 from both_ways import SETTINGS, read_lines
 from cell import Cell, Conversation
-from servers import Server, format_directories, free_port
+from servers import Server, free_port
 
 FORMATS = {"magic-0": "0.9.0", "magic-1": "0.10.0"}
 
@@ -88,7 +88,7 @@ def one_way(binary, apache, folder, how, old_jars):
         program.close()
     finally:
         old.stop(how)
-    format_directories(cell.binary, cell.config)
+    cell.format()
     cell.serve("highwater", lambda program: program("create", *topics))
     move_in(old.data, cell.root)
     if how != "cleanly":

@@ -8,47 +8,33 @@ import argparse
 import glob
 import os
 import re
-import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
 from cell import Cell, run_alone  # noqa: E402
+from node import OTHER  # noqa: E402
 
-CLUSTER_ID = "cmFpc2VkLXF1b3J1bS0xMA"
 SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "2000"}
-OTHER = {"apache": "highwater", "highwater": "apache"}
 WISHES = (["upgrade", "--feature", "kraft.version=1", "--dry-run"], ["upgrade", "--feature", "kraft.version=1"],
           ["upgrade", "--feature", "kraft.version=1"], ["upgrade", "--feature", "kraft.version=2"],
           ["upgrade", "--feature", "kraft.version=0"], ["downgrade", "--feature", "kraft.version=0"],
           ["downgrade", "--feature", "kraft.version=0", "--unsafe"])
 
 
-class Quorum(Cell):
+class StaticVoter(Cell):
     def __init__(self, binary, apache, folder):
-        super().__init__(binary, apache, folder, {})
+        super().__init__(binary, apache, folder, SNAPSHOTS)
+        self.data, self.format_options = os.path.join(self.root, "first"), []
         self.vote(True)
 
     def vote(self, by_configuration):
-        voters = {"controller.quorum.voters": f"1@127.0.0.1:{self.controller_port}"} if by_configuration else {}
-        self.settings = SNAPSHOTS | voters
-        self.configure(self.root, self.port, self.controller_port)
-
-    def format(self, kind):
-        arguments = ["format", "-t", CLUSTER_ID, "-c", self.config]
-        if kind == "highwater":
-            subprocess.run([self.binary, *arguments], check=True, capture_output=True)
-        else:
-            self.apache.run("kafka.tools.StorageTool", *arguments, check=True)
+        self.add_settings({"controller.quorum.voters": f"1@{self.controller}" if by_configuration else None})
 
     def tool(self, name, *arguments):
         """What it prints and how it ends."""
         done = self.apache.run(f"org.apache.kafka.tools.{name}", "--bootstrap-server", self.bootstrap, *arguments, text=True)
         return done.returncode, done.stdout, done.stderr
-
-    def directory_id(self):
-        with open(f"{self.root}/first/meta.properties", encoding="utf-8") as file:
-            return re.search(r"^directory\.id=(\S+)$", file.read(), re.MULTILINE)[1]
 
     def check(self, kind, level):
         _, quorum, _ = self.tool("MetadataQuorumCommand", "describe", "--status")
@@ -79,7 +65,8 @@ def turns(first):
 
 
 def play(quorum, first, log):
-    quorum.format(first)
+    quorum.kind = first
+    quorum.format()
     told, topics = [], []
     for number, (kind, by_configuration, end) in enumerate(turns(first)):
         quorum.vote(by_configuration)
@@ -109,7 +96,7 @@ def run(binary, apache, folder, log):
     for first in OTHER:
         own = os.path.join(folder, first)
         os.mkdir(own)
-        told[first] = play(Quorum(binary, apache, own), first, log)
+        told[first] = play(StaticVoter(binary, apache, own), first, log)
     for wish, ours, theirs in zip(WISHES, told["highwater"], told["apache"]):
         if ours != theirs:
             raise RuntimeError(f"{' '.join(wish)}: Apache {theirs}, Highwater {ours}")

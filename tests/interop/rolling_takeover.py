@@ -13,13 +13,15 @@ import re
 import subprocess
 import sys
 import time
+from contextlib import closing
 from typing import TextIO
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 from cell import Conversation, run_alone  # noqa: E402
-from quorums import OTHER, Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH, OTHER  # noqa: E402
 from secured_cluster import GRANTS, SecuredCluster  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
@@ -63,11 +65,11 @@ PASSING = re.compile(r"Leader: \d+|Epoch: \d+|Isr: [\d,]+")
 class Operator:
     """The command line tools, through whichever node answers."""
 
-    def __init__(self, quorum: Quorum, secured: SecuredCluster | None = None) -> None:
+    def __init__(self, quorum: Cluster, secured: SecuredCluster | None = None) -> None:
         self.quorum = quorum
         self.login = ["--command-config", secured.admin_config] if secured else []
         self.questions = (*QUESTIONS, ["acls", "--list"]) if secured else QUESTIONS
-        self.bootstrap = ",".join(member.bootstrap for member in quorum.members.values())
+        self.bootstrap = ",".join(member.bootstrap for member in quorum.nodes.values())
 
     def ask(self, name: str, *arguments: str) -> str:
         done = subprocess.run([self.quorum.binary, name, "--bootstrap-server", self.bootstrap, *self.login, *arguments],
@@ -110,9 +112,9 @@ class Operator:
         until(2 * PATIENCE, "all replicas being in sync", look)
 
 
-def settle_group(quorum: Quorum, kcat: list[str]) -> None:
+def settle_group(quorum: Cluster, kcat: list[str]) -> None:
     """A group that has committed, and whose members are gone."""
-    server = quorum.members[1].bootstrap
+    server = quorum.nodes[1].bootstrap
     lines = "".join(f"{number}\n" for number in range(100))
     subprocess.run([*kcat, "-P", "-b", server, "-t", "configured", "-X", "acks=all"], input=lines, text=True, check=True, capture_output=True, timeout=PATIENCE)
     command = [*kcat, "-b", server, "-G", "settled", "-X", "auto.offset.reset=earliest", "-c", "60", "configured"]
@@ -126,9 +128,9 @@ def check_same(before: dict[str, list[str]], now: dict[str, list[str]], moment: 
             raise RuntimeError(f"{moment}, `{question}` tells other things: {lines[:4]}")
 
 
-def replace(quorum: Quorum, number: int) -> float:
+def replace(quorum: Cluster, number: int) -> float:
     """The other server on the directory of this node; how long nobody was there."""
-    member = quorum.members[number]
+    member = quorum.nodes[number]
     begun = time.monotonic()
     quorum.end(number)
     member.kind = OTHER[member.kind]
@@ -136,7 +138,7 @@ def replace(quorum: Quorum, number: int) -> float:
     return time.monotonic() - begun
 
 
-def play(quorum: Quorum, load: Conversation, log: TextIO, secured: SecuredCluster | None) -> str:
+def play(quorum: Cluster, load: Conversation, log: TextIO, secured: SecuredCluster | None) -> str:
     operator = Operator(quorum, secured)
     for wish in WISHES:
         operator.ask(*wish)
@@ -149,10 +151,10 @@ def play(quorum: Quorum, load: Conversation, log: TextIO, secured: SecuredCluste
         for number in NODES:
             seconds = replace(quorum, number)
             operator.until_whole()
-            kind = quorum.members[number].kind
+            kind = quorum.nodes[number].kind
             check_same(before, operator.answers(), f"once node {number} is {kind}'s")
             if secured:
-                secured.check_guest(quorum.members[number].bootstrap)
+                secured.check_guest(quorum.nodes[number].bootstrap)
             print(f"node {number} is {kind}'s after {seconds:.1f} s: {load('verify')}", file=log, flush=True)
     found = load("finish")
     return f"{found}, {load('followed')}"
@@ -169,12 +171,13 @@ def run(binary: str, apache: Apache, folder: str, rounds: int, log: TextIO, dyna
         os.mkdir(own)
         is_dynamic = (number % 2 == 1) != dynamic_first
         print(f"round {number}, voters in the {'metadata log' if is_dynamic else 'configuration'}", file=log, flush=True)
-        with Quorum(own, binary, apache, dict.fromkeys(NODES, "apache"), dynamic=is_dynamic, settings=settings) as quorum:
-            quorum.environment = secured.environment if secured else None
+        with closing(Cluster(own, binary, apache, dict.fromkeys(NODES, "apache"), settings, roles=BOTH, dynamic=is_dynamic)) as quorum:
+            for node in quorum.nodes.values():
+                node.environment = secured.environment if secured else None
             quorum.start()
             for grant in GRANTS if secured else ():
                 Operator(quorum, secured).ask(*grant)
-            bootstrap = ",".join(member.bootstrap for member in quorum.members.values())
+            bootstrap = ",".join(member.bootstrap for member in quorum.nodes.values())
             load = Conversation(apache, os.path.join(own, "load.log"), *login, "Load", bootstrap, number, len(NODES))
             try:
                 told = play(quorum, load, log, secured)

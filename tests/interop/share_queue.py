@@ -26,7 +26,8 @@ from access_control import succeed  # noqa: E402
 from cell import run_alone  # noqa: E402
 from group_client import FIND_COORDINATOR, Speaker, Value  # noqa: E402
 from programs import Programs  # noqa: E402
-from quorums import Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 from word_count import LONG, await_in_sync  # noqa: E402
@@ -79,7 +80,7 @@ class Workers(Programs):
 class Queue:
     """The topic, and where its leader and coordinators are."""
 
-    def __init__(self, quorum: Quorum) -> None:
+    def __init__(self, quorum: Cluster) -> None:
         self.quorum = quorum
         self.servers = ",".join(member.bootstrap for member in quorum.brokers())
         self.ask(CREATE_TOPICS, 7, {"Topics": [{"Name": TOPIC, "NumPartitions": 1, "ReplicationFactor": 3}], "TimeoutMs": 60_000})
@@ -158,8 +159,7 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, log: Text
     begun = time.monotonic()
     with open(corpora.build(folder, entries).path, "rb") as file:
         records = file.read().split(corpora.RECORD_END)[:-1]
-    with Quorum(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), settings=SETTINGS) as quorum:
-        quorum.start()
+    with Cluster(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH) as quorum:
         queue = Queue(quorum)
         await_in_sync(quorum)
         with closing(Workers(apache, folder, queue.servers, queue.group)) as workers:

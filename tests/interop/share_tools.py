@@ -152,8 +152,8 @@ def play(side):
 
 
 class Side(tools.Side):
-    def write_settings(self, extra):
-        super().write_settings(idle_members.SETTINGS | extra)
+    def serve(self, extra):
+        super().serve(idle_members.SETTINGS | extra)
 
 
 def run(options, folder, out, against="highwater"):

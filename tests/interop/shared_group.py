@@ -27,7 +27,8 @@ import catalogue  # noqa: E402
 import corpus as corpora  # noqa: E402
 from group_client import DESCRIBE, FETCH, NO_ERROR, Speaker  # noqa: E402
 from kafka_wire import Connection, leader_of  # noqa: E402
-from servers import Apache, Highwater, Server, free_port, write_config  # noqa: E402
+from node import Node  # noqa: E402
+from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 TOPIC, GROUP, PARTITIONS = "packages", "readers", 12
@@ -143,28 +144,6 @@ def lost(before: dict[int, int], after: dict[int, int]) -> dict[int, tuple[int, 
     return {partition: (offset, after.get(partition, -1)) for partition, offset in before.items() if after.get(partition, -1) < offset}
 
 
-class Node:
-    """Ours or Apache's, started again on the same directory."""
-
-    def __init__(self, binary: str, jars: str, folder: str) -> None:
-        self.apache = Apache(jars, "", ["-Xmx512m", "-XX:TieredStopAtLevel=1"])
-        self.ours = None if binary == "apache" else Highwater(binary, folder)
-        self.folder = folder
-        if self.ours:
-            self.ours.format()
-            self.port = self.ours.port
-            return
-        self.port, controller_port = free_port(), free_port()
-        self.config = os.path.join(folder, "server.properties")
-        write_config(self.config, [os.path.join(folder, "data")], self.port, controller_port)
-        done = self.apache.run("kafka.tools.StorageTool", "format", "-t", "c2hhcmVkLW9mLUFwYWNoZQ", "-c", self.config, "--standalone")
-        if done.returncode != 0:
-            raise RuntimeError(f"Apache's format ended with {done.returncode}")
-
-    def start(self) -> Server:
-        return self.ours.start() if self.ours else self.apache.start(self.folder, self.config, self.port)
-
-
 class Sharing:
     def __init__(self, node: Node, corpus: Any, folder: str) -> None:
         self.node, self.folder = node, folder
@@ -268,7 +247,9 @@ def share(sharing: Sharing, watch: Watch) -> str:
 
 def run(binary: str, jars: str, folder: str, records: int | None) -> str:
     """What was done; RuntimeError when a promise did not hold."""
-    node = Node(binary, jars, folder)
+    apache = Apache(jars, "", ["-Xmx512m", "-XX:TieredStopAtLevel=1"])
+    node = Node(folder, binary, apache=apache, kind="apache" if binary == "apache" else "highwater")
+    node.format()
     try:
         return share(Sharing(node, corpora.build(folder, records), folder), Watch(node.port))
     except (AssertionError, catalogue.Missing) as problem:

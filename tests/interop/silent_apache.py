@@ -13,7 +13,8 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 from cell import run_alone  # noqa: E402
 from leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
-from quorums import BOTH, Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH  # noqa: E402
 from servers import Apache  # noqa: E402
 
 APACHE, FROZEN, WITNESS = 4, 3, 2
@@ -22,16 +23,15 @@ SETTINGS = {"broker.session.timeout.ms": "3600000", "replica.lag.time.max.ms": "
 REQUEST_TIMED_OUT = 7
 
 
-def send(quorum: Quorum, number: int, which: int) -> None:
-    process = quorum.members[number].process
+def send(quorum: Cluster, number: int, which: int) -> None:
+    process = quorum.nodes[number].process
     if process is not None:
         process.send(which)
 
 
 def run(binary: str, apache: Apache, folder: str) -> str:
     roles = {number: BOTH if number == 1 else "broker" for number in KINDS}
-    with Quorum(folder, binary, apache, KINDS, roles, settings=SETTINGS) as quorum:
-        quorum.start()
+    with Cluster(folder, binary, apache, KINDS, SETTINGS, roles=roles) as quorum:
         for topic, leader in (("theirs", APACHE), ("followed", WITNESS), ("ours", FROZEN)):
             create_led_by(quorum, topic, leader)
         send(quorum, FROZEN, signal.SIGSTOP)
@@ -40,13 +40,13 @@ def run(binary: str, apache: Apache, folder: str) -> str:
         wait_in_sync(quorum, "followed")
 
         send(quorum, APACHE, signal.SIGSTOP)
-        witness = quorum.members[WITNESS]
+        witness = quorum.nodes[WITNESS]
         # Longer than any limit of Highwater's.
         with Connection(witness.port) as connection:
             error = connection.produce("followed", 0, [b"value"], timeout_ms=10_000)[0]
         if error != REQUEST_TIMED_OUT or APACHE not in in_sync(witness, "followed") or leader_on(witness, "theirs") != APACHE:
             raise RuntimeError(f"Apache's frozen broker was judged early; the write ended with error {error}")
-        with open(quorum.members[APACHE].log, encoding="utf-8") as log:
+        with open(quorum.nodes[APACHE].log, encoding="utf-8") as log:
             if any("InvalidRequestException" in line or "UnsupportedVersionException" in line for line in log):
                 raise RuntimeError("Apache's broker got a request that it does not understand")
     return "a frozen Highwater broker is replaced early, and one of Apache is not"

@@ -16,9 +16,9 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
 import log_files  # noqa: E402
-from cell import Cell, Conversation, run_alone  # noqa: E402
+from cell import Cell, Conversation, log_dirs, run_alone  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
-from servers import Server, format_directories, free_port  # noqa: E402
+from node import Node  # noqa: E402
 
 API_VERSIONS = 18
 ROUNDS_PER_GENERATION = 5
@@ -35,11 +35,9 @@ SETTINGS = {
 class Recoverable(Cell):
     def recover_ours(self, root):
         """Our node starts on a copy and is stopped."""
-        port, controller_port = free_port(), free_port()
-        config = self.configure(root, port, controller_port)
-        server = Server([self.binary, "server", config], port, self.log_path("recovery"), 30)
+        server = Node(os.path.join(self.folder, "recovery"), self.binary, self.settings | log_dirs(root)).start()
         # The port is there before the logs are recovered, an answer only afterwards.
-        with Connection(port) as connection:
+        with Connection(server.port) as connection:
             connection.call(API_VERSIONS, 0, b"")
         status = server.stop()
         if status != 0:
@@ -133,7 +131,7 @@ class Takeover:
 def run(binary, apache, folder, rounds, seed, log):
     """Raises RuntimeError with what went wrong; else says how many logs were compared. A line per round goes to `log`."""
     cell = Recoverable(binary, apache, folder, SETTINGS)
-    format_directories(cell.binary, cell.config)
+    cell.format()
     load = Conversation(apache, cell.log_path("load"), "Load", cell.bootstrap, seed)
     try:
         takeover = Takeover(cell, load, seed, log)

@@ -38,7 +38,8 @@ import tool_wanted  # noqa: E402
 from tool_lines import lines_of  # noqa: E402
 from tool_normal import normal  # noqa: E402
 from kafka_wire import Connection, crc32c, leader_of, record_batch, settle  # noqa: E402
-from servers import Server, free_port, write_config  # noqa: E402
+from node import SINGLE_NODE, Node, write_config  # noqa: E402
+from servers import Apache, free_port  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
 CLUSTER_ID = "dG9vbHMtb2YtQXBhY2hlLQ"
@@ -53,7 +54,6 @@ BASE_TIME = 1_600_000_000_000
 CHANGES = ("--create", "--alter", "--delete", "--execute", "--offset-json-file")
 LINE_SECONDS = PATIENCE
 SHELL_TRIES = 50  # Apache's metadata shell answers before it has read its file, now and then
-START_SECONDS = 300  # four virtual machines start at the same time
 
 
 class Runner:
@@ -120,13 +120,12 @@ class Side:
     def __init__(self, name, folder, options, own=False):
         self.name, self.options, self.own = name, options, own
         self.folder = os.path.join(folder, name)
-        self.data = os.path.join(self.folder, "data")
         self.files = os.path.join(folder, "files")
-        self.config = os.path.join(self.folder, "server.properties")
-        os.makedirs(self.folder)
-        self.port, self.controller_port = free_port(), free_port()
         self.is_apache = name.startswith("apache")
-        self.write_settings({})
+        apache = Apache(options.jars, options.classes, server_flags=["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
+        self.settings = SETTINGS if self.is_apache else SETTINGS | OWN_SETTINGS
+        self.node = Node(self.folder, options.binary, self.settings, apache=apache, kind="apache" if self.is_apache else "highwater")
+        self.data, self.config, self.port, self.controller_port = self.node.data, self.node.config, self.node.port, self.node.controller_port
         self.runner = OwnTools(options) if self.own else Runner(options.jars, options.classes)
         self.server = None
         nobody = free_port()
@@ -142,29 +141,14 @@ class Side:
         self.decoded = 0  # lines that both tools printed alike
         self.progress = open(os.path.join(self.folder, "progress"), "w", encoding="utf-8")
 
-    def write_settings(self, extra):
-        settings = SETTINGS if self.is_apache else SETTINGS | OWN_SETTINGS
-        write_config(self.config, [self.data], self.port, self.controller_port, settings | extra)
-
     def start(self):
-        arguments = ["format", "-t", CLUSTER_ID, "-c", self.config, "--standalone"]
-        if self.is_apache:
-            command = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{self.options.jars}/*", "kafka.tools.StorageTool"]
-        else:
-            command = [os.path.abspath(self.options.binary)]
-        subprocess.run([*command, *arguments], check=True, capture_output=True)
+        self.node.format(CLUSTER_ID)
         self.serve({})
 
     def serve(self, extra):
         """Starts the node, on what it left, with these settings beside the usual ones."""
-        self.write_settings(extra)
-        if self.is_apache:
-            log4j = os.path.join(os.path.dirname(HERE), "support", "apache", "log4j2.yaml")
-            command = ["java", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", f"-Dlog4j2.configurationFile={log4j}",
-                       "-cp", f"{self.options.jars}/*", "kafka.Kafka", self.config]
-        else:
-            command = [os.path.abspath(self.options.binary), "server", self.config]
-        self.server = Server(command, self.port, os.path.join(self.folder, "log"), START_SECONDS)
+        self.node.configure(self.settings | extra)
+        self.server = self.node.start()
         until(PATIENCE, f"{self.name} knowing its broker", self.has_broker)
 
     def has_broker(self):
@@ -199,7 +183,7 @@ class Side:
     def run_storage(self):
         """Exit statuses of kafka-storage: Apache's, or the link beside our program."""
         config = os.path.join(self.folder, "storage.properties")
-        write_config(config, [os.path.join(self.folder, "storage")], self.port, self.controller_port)
+        write_config(config, os.path.join(self.folder, "storage"), self.port, self.controller_port, SINGLE_NODE)
         link = os.path.join(os.path.dirname(os.path.abspath(self.options.binary)), "kafka-storage")
         for line in lines_of(tool_lines.STORAGE):
             name, *arguments = shlex.split(line.format(s=config))

@@ -24,7 +24,8 @@ from cell import run_alone  # noqa: E402
 from group_client import LIST, Speaker  # noqa: E402
 from placements import placements  # noqa: E402
 from programs import CommittedReader, Programs  # noqa: E402
-from quorums import Quorum  # noqa: E402
+from clusters import Cluster  # noqa: E402
+from node import BOTH  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -77,7 +78,7 @@ class Application(Programs):
         self.begin(name, [*small, "WordCount", self.servers, state, INPUT, OUTPUT, self.protocol], os.path.join(self.folder, f"instance-{name}.log"))
 
 
-def await_in_sync(quorum: Quorum) -> None:
+def await_in_sync(quorum: Cluster) -> None:
     """Everybody has everything again, so that the next one may die."""
 
     def are_in_sync() -> bool:
@@ -87,7 +88,7 @@ def await_in_sync(quorum: Quorum) -> None:
     until(LONG, "all replicas in sync", are_in_sync)
 
 
-def group_types(quorum: Quorum) -> set[str]:
+def group_types(quorum: Cluster) -> set[str]:
     types = set()
     for member in quorum.running():
         with closing(Speaker(member.port)) as speaker:
@@ -114,8 +115,7 @@ def run(binary: str, apache: Apache, folder: str, entries: int | None, kills: in
     corpus = corpora.build(folder, entries)
     wanted = words_of(corpus)
     total = wanted.total()
-    with Quorum(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), settings=SETTINGS) as quorum:
-        quorum.start()
+    with Cluster(folder, binary, None, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH) as quorum:
         servers = ",".join(member.bootstrap for member in quorum.brokers())
         for topic in (INPUT, OUTPUT):
             subprocess.run([quorum.binary, "topics", "--bootstrap-server", servers, "--create", "--topic", topic], check=True, capture_output=True,

@@ -1,111 +1,147 @@
-"""Clusters on one machine: a controller of its own and brokers, each node a server of either kind with a directory and
-ports of its own."""
+"""A cluster of nodes on one machine, in any layout and of either kind of server."""
 
 import os
+import re
 import signal
 import struct
 import subprocess
-import sys
+from collections.abc import Iterable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, Self
 
 from kafka_wire import Connection, string
-from servers import Apache, Process, Server, free_port
+from node import BOTH, Node, Settings, random_id
+from servers import Apache
 from waiting import PATIENCE, until
 
 CONTROLLER = 100
 INVALID_REPLICA_ASSIGNMENT = 39
 
 
-class Node:
-    """One node: its configuration stays, its process comes and goes."""
-
-    def __init__(self, number: int, folder: str, settings: dict[str, str], port: int, command: list[str], format_command: list[str]) -> None:
-        self.number, self.folder, self.port = number, folder, port
-        self.data = os.path.join(folder, "data")
-        self.config = os.path.join(folder, "server.properties")
-        self.command, self.format_command = [*command, self.config], format_command
-        self.process: Process | None = None
-        os.makedirs(folder)
-        with open(self.config, "w", encoding="utf-8") as file:
-            file.writelines(f"{key}={value}\n" for key, value in {"node.id": str(number), "log.dirs": self.data, **settings}.items())
-
-    def format(self, cluster_id: str) -> None:
-        kind = "--standalone" if self.number == CONTROLLER else "--no-initial-controllers"
-        subprocess.run([*self.format_command, "-t", cluster_id, "-c", self.config, kind], check=True, capture_output=True)
-
-    def start(self) -> None:
-        self.process = Server(self.command, self.port, os.path.join(self.folder, "log"), 2 * PATIENCE)
-
-    def stop(self, number: int = signal.SIGTERM) -> None:
-        """Ends the node in an orderly way, or as the signal does."""
-        if self.process is not None:
-            self.process.stop(number)
-        self.process = None
-
-    def kill(self) -> None:
-        self.stop(signal.SIGKILL)
-
-    @property
-    def bootstrap(self) -> str:
-        return f"127.0.0.1:{self.port}"
-
-
-def commands_of(kind: str, binary: str, apache: Apache | None) -> tuple[list[str], list[str]]:
-    """How a server of this kind is started and formatted: "highwater" or "apache"."""
-    if kind == "highwater":
-        return [os.path.abspath(binary), "server"], [os.path.abspath(binary), "format"]
-    if apache is None:
-        raise RuntimeError("Apache's jars are not there")
-    small = [*apache.java[:1], "-Xmx400m", *(word for word in apache.java[1:] if not word.startswith("-Xmx"))]
-    return [*small[:1], "-Dkafka.log.level=INFO", *small[1:], "kafka.Kafka"], [*small, "kafka.tools.StorageTool", "format"]
-
-
 class Cluster:
-    """`kinds` says of the controller and each broker whether it is "highwater" or "apache"."""
+    """`kinds` maps node ids to "highwater" or "apache".
 
-    def __init__(self, folder: str, binary: str, apache: Apache | None, kinds: dict[int, str], extra: dict[str, str] | None = None) -> None:
-        self.binary, self.apache = os.path.abspath(binary), apache
-        controller_port = free_port()
-        self.nodes = {}
-        for number, kind in {CONTROLLER: "highwater", **kinds}.items():
-            is_controller = number == CONTROLLER
-            port = controller_port if is_controller else free_port()
-            settings = {
-                "process.roles": "controller" if is_controller else "broker",
-                "controller.quorum.bootstrap.servers": f"127.0.0.1:{controller_port}",
-                "controller.listener.names": "CONTROLLER",
-                "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-                "listeners": f"{'CONTROLLER' if is_controller else 'PLAINTEXT'}://127.0.0.1:{port}",
-                **({} if is_controller else {"advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}"}),
-                **(extra or {}),
-            }
-            self.nodes[number] = Node(number, os.path.join(folder, f"node-{number}"), settings, port, *self.commands(kind))
+    Without `roles`, the nodes are brokers, and the node CONTROLLER is added as the only voter of a dynamic quorum. Otherwise
+    `roles` holds the process.roles of all nodes, or of each (BOTH if it is missing), and the voters are those of
+    controller.quorum.voters unless `dynamic`. `guests` are controllers that do not vote; a test that changes the voters
+    updates that set.
 
-    def commands(self, kind: str) -> tuple[list[str], list[str]]:
-        return commands_of(kind, self.binary, self.apache)
+    `with Cluster(...)` starts all nodes and kills them at the end. `with closing(Cluster(...))` leaves the start to the test."""
 
-    def __enter__(self) -> "Cluster":
-        cluster_id = subprocess.run([self.binary, "format", "--random-uuid"], check=True, capture_output=True, text=True).stdout.strip()
+    def __init__(self, folder: str, binary: str, apache: Apache | None, kinds: Mapping[int, str], settings: Settings | None = None, *,
+                 roles: str | Mapping[int, str] | None = None, dynamic: bool = False, guests: Iterable[int] = ()) -> None:
+        if roles is None:
+            kinds, dynamic = {CONTROLLER: "highwater", **kinds}, True
+            roles = {number: "controller" if number == CONTROLLER else "broker" for number in kinds}
+        elif isinstance(roles, str):
+            roles = dict.fromkeys(kinds, roles)
+        self.folder, self.binary, self.apache = folder, os.path.abspath(binary), apache
+        self.dynamic, self.guests = dynamic, set(guests)
+        self.cluster_id: str | None = None
+        self.nodes: dict[int, Node] = {}
+        for number, kind in kinds.items():
+            self.nodes[number] = self.new_node(number, kind, roles.get(number, BOTH))
+        options = self.voter_options()
+        for node in self.nodes.values():
+            if node in self.voters():
+                node.format_options = options
+            self.configure(node, settings or {})
+
+    def new_node(self, number: int, kind: str, roles: str, name: str = "") -> Node:
+        """A node that is no voter. It still needs `configure` and `format`."""
+        node = Node(os.path.join(self.folder, name or f"node-{number}"), self.binary, apache=self.apache, kind=kind, number=number,
+                    roles=roles, in_cluster=True)
+        node.format_options = ["--no-initial-controllers"] if self.dynamic else []
+        return node
+
+    def voter_options(self) -> list[str]:
+        if not self.dynamic:
+            return []
+        if len(self.voters()) == 1:
+            return ["--standalone"]
+        return ["--initial-controllers", ",".join(f"{node.number}@{node.controller}:{random_id()}" for node in self.voters())]
+
+    def configure(self, node: Node, settings: Settings) -> None:
+        """Replaces the node's settings, apart from those that connect it to the others."""
+        controllers = ",".join(each.controller for each in self.nodes.values() if each.is_controller)
+        voters = ",".join(f"{each.number}@{each.controller}" for each in self.voters())
+        node.configure({
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+            "controller.quorum.bootstrap.servers": controllers if self.dynamic else None,
+            "controller.quorum.voters": None if self.dynamic else voters,
+            **settings,
+        })
+
+    def format(self) -> None:
+        """The first `start` does this unless the test did."""
+        self.cluster_id = random_id()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: node.format(self.cluster_id), self.nodes.values()))
+
+    def start(self, numbers: Iterable[int] | None = None) -> None:
+        """Starts these nodes, or all, and returns when they listen. Controllers start together, since they need a majority."""
+        if self.cluster_id is None:
+            self.format()
+        nodes = [self.nodes[number] for number in (self.nodes if numbers is None else numbers)]
+        for group in ([node for node in nodes if node.is_controller], [node for node in nodes if not node.is_controller]):
+            for node in group:
+                node.launch()
+            for node in group:
+                node.wait_listening()
+
+    def end(self, number: int, how: int = signal.SIGTERM) -> None:
+        """Like Node.stop, but raises if a shutdown after SIGTERM fails."""
+        node = self.nodes[number]
+        process, status = node.process, node.stop(how)
+        if process is not None and how == signal.SIGTERM and status not in (0, 128 + how):  # the JVM's status names the signal
+            raise RuntimeError(f"node {number} ({node.kind}) ended with status {status}:\n{process.output[-3000:]}")
+
+    def kill(self, number: int) -> None:
+        self.nodes[number].kill()
+
+    def close(self) -> None:
+        for node in reversed(self.nodes.values()):
+            node.kill()
+
+    def __enter__(self) -> Self:
         try:
-            for node in self.nodes.values():
-                node.format(cluster_id)
-            for node in self.nodes.values():
-                node.start()
+            self.start()
         except BaseException:
             self.__exit__()
             raise
         return self
 
     def __exit__(self, *_: object) -> None:
-        for node in reversed(self.nodes.values()):
-            try:
-                node.kill()
-            except RuntimeError as problem:
-                print(problem, file=sys.stderr)
+        self.close()
 
     def brokers(self) -> list[Node]:
-        return [node for number, node in self.nodes.items() if number != CONTROLLER]
+        return [node for node in self.nodes.values() if node.is_broker]
+
+    def voters(self) -> list[Node]:
+        return [node for node in self.nodes.values() if node.is_controller and node.number not in self.guests]
+
+    def running(self) -> list[Node]:
+        return [node for node in self.nodes.values() if node.process is not None]
+
+    def describe(self, through: Node | None = None) -> dict[str, str]:
+        """The output of `kafka-metadata-quorum describe --status` through this node or any; empty while there is no leader."""
+        for node in [through] if through is not None else self.running():
+            where = ["--bootstrap-server", node.bootstrap] if node.is_broker else ["--bootstrap-controller", node.controller]
+            done = subprocess.run([self.binary, "metadata-quorum", *where, "describe", "--status"], capture_output=True, text=True, timeout=PATIENCE)
+            found = dict(re.findall(r"(?m)^(\w+):\s+(.*)$", done.stdout))
+            if done.returncode == 0 and int(found.get("LeaderId", -1)) >= 0:
+                return found
+        return {}
+
+    def leader(self) -> int:
+        """The active controller, as soon as there is one that runs."""
+
+        def look() -> Node | None:
+            node = self.nodes.get(int(self.describe().get("LeaderId", -1)))
+            return node if node is not None and node.process is not None else None
+
+        return int(until(PATIENCE, "an active controller", look).number)
 
     def create_topic(self, topic: str, assignment: list[list[int]]) -> None:
         """Each partition with its brokers."""

@@ -7,8 +7,10 @@ import os
 import socket
 import threading
 from collections.abc import Iterable, Mapping
+from typing import Self
 
-from quorums import Member, Quorum
+from clusters import Cluster
+from node import BOTH, Node, Settings
 from relay import hang_up
 from servers import Apache
 
@@ -31,29 +33,36 @@ def holds(pid: int, name: str | None) -> bool:
     return False
 
 
-class CuttableQuorum(Quorum):
+class CuttableQuorum(Cluster):
+    """The nodes are formatted at once, and the test starts them. By default, each is broker and controller."""
+
     def __init__(self, folder: str, binary: str, apache: Apache | None, kinds: Mapping[int, str], roles: Mapping[int, str] | None = None,
-                 settings: Mapping[str, str] | None = None) -> None:
+                 settings: Settings | None = None) -> None:
         self.cuts: set[tuple[int | None, int | None]] = set()  # from, to
         self.changed = threading.Condition()
         self.relays = {(number, name): socket.create_server(("127.0.0.1", 0)) for number in kinds for name in ("PLAINTEXT", "CONTROLLER")}
-        super().__init__(folder, binary, apache, kinds, roles, settings=settings)
+        super().__init__(folder, binary, apache, kinds, settings, roles=roles or BOTH)
+        self.members = self.nodes
+        self.format()
         for (number, name), listener in self.relays.items():
-            member = self.members[number]
+            member = self.nodes[number]
             port = member.port if name == "PLAINTEXT" else member.controller_port
             threading.Thread(target=self.accept, args=(listener, number, port), daemon=True).start()
 
-    def configure(self, member: Member, settings: Mapping[str, str]) -> None:
+    def configure(self, member: Node, settings: Settings) -> None:
         def address(number: int, name: str) -> str:
             return f"127.0.0.1:{self.relays[number, name].getsockname()[1]}"
 
         names = ["PLAINTEXT"] * member.is_broker + ["CONTROLLER"] * member.is_controller
-        super().configure(member, {**settings, "advertised.listeners": ",".join(f"{name}://{address(member.number, name)}" for name in names)})
-        with open(member.config, "a", encoding="utf-8") as file:
-            file.write(f"controller.quorum.voters={','.join(f'{each.number}@' + address(each.number, 'CONTROLLER') for each in self.voters())}\n")
+        super().configure(member, {
+            **settings, "advertised.listeners": ",".join(f"{name}://{address(member.number, name)}" for name in names),
+            "controller.quorum.voters": ",".join(f"{each.number}@{address(each.number, 'CONTROLLER')}" for each in self.voters())})
 
-    def __exit__(self, *_: object) -> None:
-        super().__exit__()
+    def __enter__(self) -> Self:
+        return self
+
+    def close(self) -> None:
+        super().close()
         self.heal()
         for listener in self.relays.values():
             hang_up(listener)
@@ -65,7 +74,7 @@ class CuttableQuorum(Quorum):
             self.cuts |= {(sender, receiver) for receiver in receivers for sender in senders}
 
     def others(self, number: int) -> list[int]:
-        return [other for other in self.members if other != number]
+        return [other for other in self.nodes if other != number]
 
     def isolate(self, number: int) -> None:
         self.cut([number], self.others(number))

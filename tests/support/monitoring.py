@@ -9,7 +9,8 @@ from pathlib import Path
 from access_control import errors, succeed
 from group_client import Speaker, commit
 from kafka_wire import Connection, record_batch
-from quorums import Quorum
+from clusters import Cluster
+from node import BOTH
 from servers import free_port
 from waiting import PATIENCE, until
 
@@ -57,28 +58,26 @@ class Scrape:
         return sum(values) if values else None
 
 
-class MonitoredCluster(Quorum):
+class MonitoredCluster(Cluster):
     """Three nodes with two cores each. Node i + 1 leads partition i of the topic "orders"."""
 
-    def __init__(self, folder, binary):
+    def __init__(self, folder, binary, extra=None):
         self.http = {number: free_port() for number in (1, 2, 3)}
-        super().__init__(folder, binary, None, dict.fromkeys(self.http, "highwater"))
-
-    def configure(self, member, settings):
-        super().configure(member, {"highwater.http.listeners": f"http://127.0.0.1:{self.http[member.number]}", "highwater.cores": "2",
-                                   "offsets.topic.num.partitions": "3", "min.insync.replicas": "2", "highwater.follower.silence.max.ms": "0",
-                                   "highwater.node.silence.min.ms": "0"})
+        settings = {"highwater.cores": "2", "offsets.topic.num.partitions": "3", "min.insync.replicas": "2",
+                    "highwater.follower.silence.max.ms": "0", "highwater.node.silence.min.ms": "0", **(extra or {})}
+        super().__init__(folder, binary, None, dict.fromkeys(self.http, "highwater"), settings, roles=BOTH)
+        for number, port in self.http.items():
+            self.nodes[number].add_settings({"highwater.http.listeners": f"http://127.0.0.1:{port}"})
 
     def scrape(self, **options):
         return Scrape(*(self.http[member.number] for member in self.running()), **options)
 
-    def start_with_topic(self):
-        self.start()
+    def create_orders(self):
         for port in self.http.values():
             wait_ready(port)
         places = [{"PartitionIndex": index, "BrokerIds": [(index + step) % 3 + 1 for step in range(3)]} for index in range(3)]
         topic = {"Name": "orders", "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": places}
-        with closing(Speaker(self.members[1].port)) as speaker:
+        with closing(Speaker(self.nodes[1].port)) as speaker:
             assert not errors(speaker.call(19, 7, {"Topics": [topic], "timeoutMs": 60_000}))
         until(PATIENCE, "all replicas", lambda: len(self.scrape().values("kafka_log_log_size", topic="orders")) == 9)
 
@@ -86,7 +85,7 @@ class MonitoredCluster(Quorum):
         """Writes that many records to each partition and reads them once. Returns the bytes in either direction."""
         batch = record_batch([bytes(100)] * records)
         for index in range(3):
-            with Connection(self.members[index + 1].port) as connection:
+            with Connection(self.nodes[index + 1].port) as connection:
                 error, offset = connection.produce_batch("orders", index, batch)
                 assert error == 0 and len(connection.fetch("orders", index, offset)[2]) == len(batch)
         return 3 * len(batch)

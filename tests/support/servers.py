@@ -1,4 +1,4 @@
-"""Server processes of tests and benchmarks: ours, and Apache Kafka from its published jars, on the same directories."""
+"""Ports and processes of tests and benchmarks, and Java programs from Apache Kafka's jars. Kafka nodes are in node.py."""
 
 import os
 import random
@@ -41,27 +41,6 @@ def free_ports(count):
 
 def free_port():
     return free_ports(1)
-
-
-def write_config(path, data_dirs, port, controller_port, extra=None):
-    settings = {
-        "process.roles": "broker,controller",
-        "node.id": "1",
-        "controller.quorum.bootstrap.servers": f"127.0.0.1:{controller_port}",
-        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}",
-        "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}",
-        "controller.listener.names": "CONTROLLER",
-        "log.dirs": ",".join(data_dirs),
-        "offsets.topic.replication.factor": "1",
-        "transaction.state.log.replication.factor": "1",
-        "transaction.state.log.min.isr": "1",
-        "share.coordinator.state.topic.replication.factor": "1",
-        "share.coordinator.state.topic.min.isr": "1",
-        "group.initial.rebalance.delay.ms": "0",
-    }
-    settings.update(extra or {})
-    with open(path, "w", encoding="utf-8") as file:
-        file.writelines(f"{key}={value}\n" for key, value in settings.items())
 
 
 def wait_for_port(port, process, seconds):
@@ -135,41 +114,19 @@ class Server(Process):
         return f"127.0.0.1:{self.port}"
 
 
-def format_directories(binary, config):
-    """Formats what `config` names with a fresh cluster id."""
-    cluster = subprocess.run([binary, "format", "--random-uuid"], check=True, capture_output=True, text=True).stdout.strip()
-    subprocess.run([binary, "format", "-t", cluster, "-c", config, "--standalone"], check=True, capture_output=True)
-
-
-class Highwater:
-    def __init__(self, binary, folder, extra=None):
-        self.binary = os.path.abspath(binary)
-        self.folder = folder
-        self.data = os.path.join(folder, "data")
-        self.config = os.path.join(folder, "server.properties")
-        self.port, self.controller_port = free_port(), free_port()
-        self.extra = extra
-        write_config(self.config, [self.data], self.port, self.controller_port, extra)
-
-    def format(self):
-        format_directories(self.binary, self.config)
-
-    def start(self):
-        return Server([self.binary, "server", self.config], self.port, os.path.join(self.folder, "highwater.log"))
-
-
 class Apache:
-    """Java classes from the jars: the tools, and the server on a directory that the other server left."""
+    """Runs classes from the jars. `server_flags`, if given, are all the JVM flags of a Kafka server."""
 
-    def __init__(self, jars, classes, flags=()):
-        self.jars, self.classes = jars, classes
+    def __init__(self, jars, classes, flags=(), server_flags=None):
+        self.jars, self.classes, self.flags, self.server_flags = jars, classes, flags, server_flags
+        self.java = self.java_with("-Xmx1g", "-XX:+UseSerialGC", *flags)
+
+    def java_with(self, *flags):
         log4j = os.path.join(os.path.dirname(os.path.abspath(__file__)), "apache", "log4j2.yaml")
-        self.java = ["java", "-Xmx1g", "-XX:+UseSerialGC", *flags, f"-Dlog4j2.configurationFile={log4j}",
-                     "-cp", f"{classes}:{jars}/*"]
+        return ["java", *flags, f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{self.classes}:{self.jars}/*"]
+
+    def server_java(self, heap):
+        return self.java_with(*self.server_flags or (f"-Xmx{heap}", "-XX:+UseSerialGC", "-Dkafka.log.level=INFO", *self.flags))
 
     def run(self, *args, timeout=120, **kwargs):
         return subprocess.run(self.java + list(args), capture_output=True, timeout=timeout, **kwargs)
-
-    def start(self, folder, config, port):
-        command = self.java[:1] + ["-Dkafka.log.level=INFO"] + self.java[1:] + ["kafka.Kafka", config]
-        return Server(command, port, os.path.join(folder, "apache.log"), 180)

@@ -17,7 +17,8 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from servers import Highwater, Process, Server, free_port
+from node import Node
+from servers import Process, Server, free_port
 from waiting import PATIENCE, until
 
 CLIENT_PREFIXES = {"registry": "kafkastore.", "rest": "client.", "sample": "client."}
@@ -146,7 +147,7 @@ class Platform:
         self.ca = self.auth = self.client_file = self.broker = None
         self.broker_settings, self.secure = broker_settings or {}, secure
         if not bootstrap:
-            self.node = Highwater(binary, self.folder, broker_settings)
+            self.node = Node(self.folder, binary, broker_settings)
             self.bootstrap = f"127.0.0.1:{self.node.port}"
             if not secure:
                 self.node.format()

@@ -26,7 +26,8 @@ sys.path.insert(0, HERE)
 import contract  # noqa: E402
 from catalogue import CLIENTS, Missing, build  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
-from servers import Apache, Highwater, write_config  # noqa: E402
+from node import Node  # noqa: E402
+from servers import Apache  # noqa: E402
 
 CELLS = ["produce", "consume", "admin", "transactions"]
 TOPICS = ["none", "gzip", "snappy", "lz4", "zstd", "idempotent", "input", "transactions"]
@@ -145,16 +146,9 @@ def start_apache(folder):
     if jars.returncode != 0:
         print(f"NOT RUN clients against Apache: {jars.stderr.strip()}")
         return None
-    from servers import free_port
-    port, controller_port = free_port(), free_port()
-    config = os.path.join(folder, "server.properties")
-    write_config(config, [os.path.join(folder, "data")], port, controller_port, SETTINGS)
-    apache = Apache(jars.stdout.strip(), folder)
-    cluster = apache.run("kafka.tools.StorageTool", "random-uuid").stdout.decode().strip().split("\n")[-1]
-    formatted = apache.run("kafka.tools.StorageTool", "format", "-t", cluster, "-c", config, "--standalone")
-    if formatted.returncode != 0:
-        raise RuntimeError(formatted.stderr[-500:])
-    return apache.start(folder, config, port)
+    node = Node(folder, "", SETTINGS, apache=Apache(jars.stdout.strip(), folder), kind="apache")
+    node.format()
+    return node.start()
 
 
 def main():
@@ -166,7 +160,7 @@ def main():
     chosen = [client for client in CLIENTS if not arguments.only or client.name in arguments.only.split(",")]
     red = 0
     with tempfile.TemporaryDirectory(prefix="highwater-clients-") as folder:
-        node = Highwater(arguments.binary, folder, SETTINGS)
+        node = Node(folder, arguments.binary, SETTINGS)
         node.format()
         server = node.start()
         try:

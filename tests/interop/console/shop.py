@@ -33,8 +33,7 @@ class Shop(contextlib.ExitStack):
         self.cluster = Cluster(self.enter_context(tempfile.TemporaryDirectory()), self.binary, None, dict.fromkeys((1, 2, 3), "highwater"), settings)
         urls = [f"http://127.0.0.1:{free_port()}" for _ in range(3)]
         for node, url, rack in zip(self.cluster.brokers(), urls, "abc", strict=True):
-            with open(node.config, "a", encoding="utf-8") as file:
-                file.write(f"broker.rack=zone-{rack}\nhighwater.http.listeners={url}\n")
+            node.add_settings({"broker.rack": f"zone-{rack}", "highwater.http.listeners": url})
         self.enter_context(self.cluster)
         self.bootstrap = ",".join(node.bootstrap for node in self.cluster.brokers())
         self.platform = self.enter_context(Platform(self.binary, bootstrap=self.bootstrap))

@@ -97,7 +97,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=30, help="of load")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, MonitoredCluster(folder, arguments.binary) as cluster:
-        cluster.start_with_topic()
+        cluster.create_orders()
         prometheus = start_prometheus(folder, cluster)
         try:
             until(PATIENCE, "the first scrapes", lambda: get(PORT, "/-/ready")[0] == 200 and query("sum(up) == 6"))
