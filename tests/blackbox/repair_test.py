@@ -240,7 +240,7 @@ class RepairTest(unittest.TestCase):
         for topic, harm in topics.items():
             second = damage.segments(self.nodes[1], f"{topic}-0")[1]
             harm([batch for batch in batches(self.nodes[1], f"{topic}-0") if batch.path == second])
-        os.truncate(damage.segments(self.nodes[1], "aborts-0")[0][:-3] + "txnindex", 0)
+        os.truncate(batches(self.nodes[1], "aborts-0")[1].path[:-3] + "txnindex", 0)
         self.nodes[1].start()
         for topic, end in {**dict.fromkeys(topics, 40), "aborts": 42}.items():
             self.assertEqual(damage.read_committed(self.nodes[1], topic, end), values(40), topic)
