@@ -68,6 +68,8 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId
   const Segment& segment = SegmentAccess(store).holding(limits.from);
   if (segment.extent == Segment::Extent::changed) co_return refuse(segment.base);
   limits.is_checked = true;
+  if (isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX)
+    limits.may_stay_in_file = false;
   limits.may_stay_in_file = limits.may_stay_in_file && may_skip_check(limits.from, reader);
   auto found = co_await store.read(limits);
   if (found.has_value()) {
@@ -100,16 +102,22 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
   found.bytes = sound.bytes;
   found.next_offset = sound.next_offset;
   if (isolation != Isolation::read_committed || !sound.has_transactions) co_return found;
-  auto confirmed = co_await keep_confirmed_transactions(std::move(found));
+  auto confirmed = co_await keep_confirmed_transactions(std::move(found), limits.from);
   co_return confirmed;
 }
 
-io::Task<Result<LogRead, ErrorCode>> CheckedRead::keep_confirmed_transactions(LogRead found) {
+// The response names the aborted transactions from the fetch offset on, so a gap before the first batch is checked too.
+io::Task<Result<LogRead, ErrorCode>> CheckedRead::keep_confirmed_transactions(LogRead found, Offset from) {
   const SegmentAccess access(partition_.store());
   const std::uint64_t replacements = access.replacements();
   const Slice batches = found.slices[0];
   const auto first = records::load_be<std::int64_t>(batches.data());
-  const auto checked = co_await partition_.store().txn_index_check().check(first, reactor_.now() + txn_check_wait);
+  const Instant deadline = reactor_.now() + txn_check_wait;
+  TxnIndexCheck::Checked checked{std::min(from, first)};
+  for (Offset before = no_offset; checked.until <= first && checked.until != before;) {
+    before = checked.until;
+    checked = co_await partition_.store().txn_index_check().check(before, deadline);
+  }
   // The indexes may have forgotten transactions that these bytes still hold.
   if (replacements != access.replacements()) co_return std::unexpected(ErrorCode::kafka_storage_error);
   if (checked.until >= found.next_offset) co_return found;

@@ -30,7 +30,7 @@ class CheckedRead {
   bool may_skip_check(Offset from, NodeId reader) const;
   BatchRules rules_for(const Segment& segment) const;
   io::Task<Result<LogRead, ErrorCode>> check(LogRead found, ReadLimits limits, Isolation isolation);
-  io::Task<Result<LogRead, ErrorCode>> keep_confirmed_transactions(LogRead found);
+  io::Task<Result<LogRead, ErrorCode>> keep_confirmed_transactions(LogRead found, Offset from);
   // Returns the segment with damage that touches the offsets [from, until].
   io::Task<std::optional<Offset>> find_damage(Offset from, Offset until);
   bool has_no_good_copy(Offset segment) const;

@@ -263,15 +263,17 @@ void CompactionPass::take_window(const SegmentScanner& scanner, const std::vecto
   }
 }
 
-// With a wrong transaction index, aborted records would overwrite committed ones, or committed ones be removed.
+// With a wrong transaction index, aborted records would overwrite committed ones, or committed ones be removed. Any
+// earlier entry whose marker is gone would do that, so the check begins with the log.
 io::Task<bool> CompactionPass::check_transactions() {
   TxnIndexCheck& indexes = store_.txn_index_check();
   for (const Work::Batch& batch : work_->batches) {
     if (!batch.raw.has_header() || !batch.raw.view().is_transactional()) continue;
     const Offset base = batch.raw.first_field();
     if (base < 0 || base >= store_.written_end()) break;  // the worker reports it
-    while (indexes.checked_until(base) == base) {
-      const auto checked = co_await indexes.check(base, reactor_.now() + check_step);
+    const auto checked_end = [&] { return indexes.checked_until(store_.first_segment_base()); };
+    while (checked_end() <= base) {
+      const auto checked = co_await indexes.check(checked_end(), reactor_.now() + check_step);
       if (checked.damaged_segment != no_offset)
         co_return stop(End::damaged, fmt::format("{} is damaged, so the transactions at offset {} cannot be checked",
                                                  offset_file_name(checked.damaged_segment, suffix::log), base));

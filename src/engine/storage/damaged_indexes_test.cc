@@ -195,6 +195,7 @@ io::Task<CompactionPass::Report> compact(StoreProgram& p) {
   co_return report;
 }
 
+template <Offset first_kept>
 io::Task<void> compact_after_rebuild(StoreProgram& p) {
   co_await open_checked(p);
   auto report = co_await compact(p);
@@ -204,7 +205,7 @@ io::Task<void> compact_after_rebuild(StoreProgram& p) {
   CHECK(report.end == CompactionPass::End::done);
   const ReadLimits limits{.upper = p.store.end(), .max_bytes = 1000};
   const auto first = co_await p.store.read(limits);
-  CHECK(records::BatchView(first.value().slices.at(0).view()).base_offset() == 1);
+  CHECK(records::BatchView(first.value().slices.at(0).view()).base_offset() == first_kept);
   co_await close_log(p);
 }
 
@@ -212,7 +213,32 @@ TEST_CASE("the cleaner does not keep aborted records because their index is lost
   Box box;
   run(box.machine, write_transactions, compacted());
   box.machine.disk().erase(files_ending(box, suffix::txn_index).front());
-  run(box.machine, compact_after_rebuild, compacted());
+  run(box.machine, compact_after_rebuild<1>, compacted());
+}
+
+io::Task<void> commit_behind_gap(StoreProgram& p) {
+  co_await open_checked(p);
+  const records::BatchOptions producer{.producer_id = 7, .producer_epoch = 0, .transactional = true};
+  records::BatchOptions options = producer;
+  options.base_offset = 2;
+  options.base_sequence = 0;
+  const records::Nullable text = records::Nullable::of(as_bytes("k"));
+  p.add(records::single_record_batch(options, {.timestamp = 1000, .key = text, .value = text}));
+  options = producer;
+  options.base_offset = 3;
+  p.add(records::end_txn_batch(options, records::ControlType::commit, 0, 1000));
+  p.append(4, 0, 900);
+  co_await close_log(p);
+}
+
+// As after segments were copied from a peer that has compacted offsets 0 and 1 away.
+TEST_CASE("the cleaner does not remove committed records for an index entry whose marker is gone") {
+  Box box;
+  run(box.machine, commit_behind_gap, compacted());
+  TxnIndex stale;
+  stale.append({7, 0, 1, 2});
+  box.machine.disk().put(join_path("/log", offset_file_name(0, suffix::txn_index)), as_text(stale.encode()));
+  run(box.machine, compact_after_rebuild<2>, compacted());
 }
 
 template <bool is_damaged>
