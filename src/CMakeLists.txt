@@ -26,7 +26,7 @@ highwater_room(machines/metadata DEPS foundation/base foundation/wire protocol/m
 highwater_room(machines/quota DEPS foundation/base machines/metadata)
 highwater_room(machines/access DEPS foundation/base protocol/api machines/metadata)
 highwater_room(machines/raft DEPS foundation/base protocol/api protocol/messages)
-highwater_room(machines/controller DEPS foundation/base foundation/crypto foundation/wire protocol/api
+highwater_room(machines/controller DEPS machines/liveness foundation/base foundation/crypto foundation/wire protocol/api
   protocol/messages machines/configs machines/metadata machines/quota machines/access LIBRARIES PkgConfig::ABSL)
 highwater_room(machines/balance DEPS foundation/base protocol/messages)
 highwater_room(machines/coordination DEPS foundation/base foundation/wire machines/metadata)
@@ -59,12 +59,13 @@ highwater_room(engine/controller DEPS foundation/base protocol/api protocol/mess
   TEST_DEPS io/sim)
 highwater_room(engine/membership DEPS foundation/base foundation/wire protocol/api protocol/messages io link engine/routing
   engine/metadata_log engine/raft engine/controller)
-highwater_room(engine/liveness DEPS foundation/base machines/liveness machines/replica io link engine/raft engine/controller)
+highwater_room(engine/liveness DEPS foundation/base protocol/messages machines/liveness machines/replica io link engine/raft
+  engine/controller)
 highwater_room(engine/quorum DEPS engine/metadata_log engine/raft engine/controller engine/membership engine/liveness
   TEST_DEPS io/sim io/linux)
 highwater_room(engine/log_dirs DEPS foundation/base io engine/routing engine/storage TEST_DEPS engine/test_node)
 highwater_room(engine/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
-  machines/metadata machines/replica io engine/storage engine/log_dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
+  machines/liveness machines/metadata machines/replica io engine/storage engine/log_dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
 highwater_room(engine/log_cleaner DEPS foundation/base machines/log io engine/routing engine/storage engine/log_dirs engine/partition
   TEST_DEPS engine/test_node)
 highwater_room(engine/integrity DEPS foundation/base protocol/records machines/log io engine/storage engine/partition TEST_DEPS io/sim)
@@ -76,7 +77,7 @@ add_library(engine_test_node STATIC engine/test_node/test_node.cc)
 target_link_libraries(engine_test_node PUBLIC engine_replica_manager io_sim doctest_main)
 highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replica_manager
   engine/membership)
-highwater_room(engine/repair DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata io link
+highwater_room(engine/repair DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/replica io link
   engine/integrity engine/replica_manager engine/membership)
 highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/quota
   io link engine/routing engine/storage engine/replica_manager

@@ -9,6 +9,7 @@ class Reactor;
 }
 namespace highwater::engine {
 class CoordinationHost;
+class DiskMonitor;
 class Fetcher;
 class LogDirs;
 class MetadataPublisher;
@@ -34,6 +35,7 @@ struct CoreComponents {
   const server::FetchSessions* fetch_sessions = nullptr;
   const engine::SharePartitions* shares = nullptr;
   const engine::Repairer* repairer = nullptr;
+  const engine::DiskMonitor* disks = nullptr;
 };
 
 struct Components {

@@ -9,6 +9,7 @@
 #include "node/access_control.h"
 #include "node/follower_settings.h"
 #include "node/listening.h"
+#include "node/liveness_settings.h"
 #include "protocol/api/internal_topics.h"
 
 namespace highwater::node {
@@ -77,6 +78,11 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
       engine::Repairer::Deps{reactor_, host_, *controller_, publisher_.image(),
                              deps_.log.named("kafka.log.LogRepair", broker_context(deps_.settings, "LogRepair"))},
       repairing);
+  disk_monitor_.emplace(
+      engine::DiskMonitor::Deps{
+          reactor_, host_, *controller_, publisher_.image(), deps_.settings.node_id, deps_.self,
+          deps_.log.named("highwater.DiskMonitor", broker_context(deps_.settings, "DiskMonitor"))},
+      disk_stall_max(deps_.settings));
   server::FetchSessionOptions sessions;
   sessions.core = deps_.self;
   sessions.cores = deps_.cores.count();
@@ -176,6 +182,7 @@ void CoreRooms::serve(engine::ProducerIdOwner owner) {
   in_sync_changes_->set_owner(owner.broker, owner.epoch);
   fetcher_->begin(owner.epoch);
   repairer_->begin(owner.epoch);
+  disk_monitor_->begin(owner.epoch);
   server_->serve();
 }
 

@@ -21,6 +21,7 @@
 #include "engine/membership/controller_channel.h"
 #include "engine/membership/producer_ids.h"
 #include "engine/metadata_log/metadata_publisher.h"
+#include "engine/repair/disk_monitor.h"
 #include "engine/repair/repairer.h"
 #include "engine/replica_manager/partition_router.h"
 #include "engine/replica_manager/replica_manager.h"
@@ -76,6 +77,7 @@ class CoreRooms {
   engine::ReplicaManager& host() { return host_; }
   engine::CoordinationHost& coordination() { return coordination_; }
   engine::ControllerChannel& controller() { return *controller_; }
+  engine::DiskMonitor& disk_monitor() { return *disk_monitor_; }
 
   // The hosts of all cores, by core.
   struct Hosts {
@@ -93,8 +95,8 @@ class CoreRooms {
   io::Task<void> load(std::vector<engine::FoundLog> found);
   void serve(engine::ProducerIdOwner owner);
   CoreComponents components() const {
-    return {&reactor_,         {&*server_},         &host_,     &coordination_, &*fetcher_,
-            &*fetch_sessions_, &*share_partitions_, &*repairer_};
+    return {&reactor_,         {&*server_},         &host_,      &coordination_, &*fetcher_,
+            &*fetch_sessions_, &*share_partitions_, &*repairer_, &*disk_monitor_};
   }
 
   io::Task<void> stop_serving();
@@ -124,6 +126,7 @@ class CoreRooms {
   std::optional<engine::InSyncChanges> in_sync_changes_;
   std::optional<engine::Fetcher> fetcher_;
   std::optional<engine::Repairer> repairer_;
+  std::optional<engine::DiskMonitor> disk_monitor_;
   std::optional<server::FetchSessions> fetch_sessions_;
   std::optional<server::TopicCreation> topic_creation_;
   std::optional<CoordinationFeed> coordination_feed_;

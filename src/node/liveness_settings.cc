@@ -26,4 +26,14 @@ engine::LivenessOptions liveness_options(const configs::BrokerSettings& settings
   return options;
 }
 
+// Long enough for the longest silence limit.
+Duration lease_request_lifetime(const configs::BrokerSettings& settings) {
+  return std::max(settings.lifecycle.session_timeout, liveness_options(settings).floor * 9);
+}
+
+Duration disk_stall_max(const configs::BrokerSettings& settings) {
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  return Duration::from_ms(config.integer("highwater.disk.stall.max.ms"));
+}
+
 }  // namespace highwater::node

@@ -26,6 +26,7 @@
 #include "node/core_rooms.h"
 #include "node/directory_locks.h"
 #include "node/directory_watch.h"
+#include "node/health_feed.h"
 #include "node/listening.h"
 #include "node/liveness_settings.h"
 #include "node/node_log.h"
@@ -141,6 +142,7 @@ struct Node::Body {
   std::optional<ConnectionFeed> connections;
   server::ConnectionExchange exchange;
   engine::MetadataPublisher controller_publisher;  // of a node that is no broker
+  HealthFeed health{cores, lease_request_lifetime(settings)};
   std::optional<engine::Quorum> quorum;
   std::optional<ControllerListeners> controller_listeners;
   std::vector<std::unique_ptr<CoreRooms>> rooms;  // by core; none on a node that is no broker
@@ -342,6 +344,8 @@ void Node::Body::make_quorum() {
   options.liveness = liveness_options(settings);
   options.liveness.broker_security = security->inter_broker();
   options.liveness.on_probe_results = [this](const replica::ProbeResults& results) { publish_probe_results(results); };
+  options.liveness.on_peer_disks = [this](const replica::PeerDisks& disks) { health.set_peer_disks(disks); };
+  if (settings.is_broker) options.liveness.lease = &health.lease();
   std::vector<engine::MetadataPublisher*> publishers;
   for (const auto& core_rooms : rooms) publishers.push_back(&core_rooms->publisher());
   if (rooms.empty()) publishers.push_back(&controller_publisher);
@@ -486,7 +490,9 @@ io::Task<Result<void>> Node::Body::start_broker() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) tasks->spawn(checkpoints->follow_writes(core));
   tasks->spawn(watch_directories());
   const engine::ProducerIdOwner owner{settings.node_id, *epoch};
+  const bool has_leases = liveness_options(settings).floor > Duration{};
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
+    if (has_leases) tasks->spawn(health.run(core, &rooms[core]->host(), &rooms[core]->disk_monitor()));
     auto serving = on_core(core, [owner](std::unique_ptr<CoreRooms>& here) { here->serve(owner); });
     co_await std::move(serving);
   }

@@ -13,18 +13,21 @@
 #include "foundation/base/time.h"
 
 namespace highwater::liveness {
+struct LeaseRequest;
+struct LeaseResponse;
 struct Report;
-}
+}  // namespace highwater::liveness
 
 namespace highwater::engine {
 
 class Notifier;
 
-// Receives the reports that other nodes send on their probe connections.
+// Receives the reports and lease requests that other nodes send on their probe connections.
 class ReportListener {
  public:
   virtual ~ReportListener() = default;
   virtual void on_report(liveness::Report report) = 0;
+  virtual liveness::LeaseResponse on_lease_request(liveness::LeaseRequest request) = 0;
 };
 
 class BrokerConnections {

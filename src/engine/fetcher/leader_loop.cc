@@ -123,8 +123,8 @@ io::Task<void> LeaderLoop::let_disk_follow() {
   while (!ahead_.empty()) {
     const Ahead first = ahead_.front();
     Partition* const partition = find(first.partition);
-    const bool is_done =
-        partition == nullptr || partition->store().committed_end() >= first.end || partition->store().end() < first.end;
+    const bool is_done = partition == nullptr || partition->store().committed_end() >= first.end ||
+                         partition->store().end() < first.end || partition->store().disk().is_stalled;
     if (!is_done && ahead_bytes_ <= ahead_max) break;
     if (!is_done) {
       co_await partition->committed(first.end);
@@ -143,6 +143,8 @@ io::Task<void> LeaderLoop::settle() {
     Partition* const partition = find(id);
     if (partition == nullptr) {
       leave(id);
+    } else if (partition->take_copy_refusal() || partition->store().disk().is_stalled) {
+      rest_for(id, std::max(shared_.options.backoff_max, first_pause));
     } else if (HW_PLANTED("cut_to_watermark") && !partition->has_caught_up() &&
                partition->high_watermark() < partition->store().end()) {
       co_await truncate(id, partition->high_watermark());

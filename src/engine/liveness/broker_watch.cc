@@ -2,12 +2,34 @@
 
 #include <utility>
 
+#include "foundation/wire/reader.h"
+#include "protocol/messages/api_versions_request.h"
+#include "protocol/messages/api_versions_response.h"
+
 namespace highwater::engine {
 
 namespace {
 
-// Version 0 has an empty body.
-link::Channel::Outgoing make_ping(link::Channel& channel) { return channel.begin(api::ApiKey::api_versions, 0); }
+constexpr std::int16_t ping_version = 3;  // the first with features
+
+link::Channel::Outgoing make_ping(link::Channel& channel) {
+  messages::ApiVersionsRequest ping;
+  ping.client_software_name = "highwater";
+  ping.client_software_version = "4.3";
+  link::Channel::Outgoing request = channel.begin(api::ApiKey::api_versions, ping_version);
+  encode(request.writer, ping, ping_version);
+  return request;
+}
+
+std::optional<replica::DiskState> disk_state_in(const messages::ApiVersionsResponse& response) {
+  for (const auto& feature : response.finalized_features) {
+    if (feature.name.view() != replica::disk_feature) continue;
+    for (const auto state : {replica::DiskState::writable, replica::DiskState::unwritable})
+      if (feature.max_version_level == std::to_underlying(state)) return state;
+    return replica::DiskState::unchecked;
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -23,6 +45,7 @@ void BrokerWatch::set_brokers(const metadata::MetadataImage& image, NodeId self)
       detector_.forget(id);
       continue;
     }
+    place->second.is_fenced = broker->fenced;
     if (broker->fenced) {
       place->second.probe->suspend();
     } else {
@@ -38,10 +61,43 @@ void BrokerWatch::start_probe(const metadata::BrokerImage& broker) {
   const metadata::ListenerImage* listener = broker.find_listener(options_.broker_listener);
   if (listener == nullptr) return;
   PeerProbe::Target target{broker.id, {listener->host, listener->port}, options_.broker_security};
-  watched_[broker.id] = {broker.epoch, std::make_unique<PeerProbe>(reactor_, detector_, std::move(target), make_ping)};
+  Watched& watched = watched_[broker.id];
+  watched.epoch = broker.epoch;
+  watched.probe =
+      std::make_unique<PeerProbe>(reactor_, detector_, std::move(target), make_ping,
+                                  [&watched](Instant sent, ByteView body) { on_response(watched, sent, body); });
 }
 
-void BrokerWatch::tick() {
+void BrokerWatch::on_response(Watched& watched, Instant sent, ByteView body) {
+  messages::ApiVersionsResponse response;
+  wire::Reader reader(body);
+  if (!decode(reader, ping_version, response) || response.error_code != 0) return;
+  watched.disks = disk_state_in(response);
+  // A newer offset would keep moving away while the metadata changes steadily.
+  if (watched.pending.has_value() && sent < watched.pending->until) return;
+  watched.pending = Confirmation{sent + watched.probe->lease_length(), response.finalized_features_epoch};
+}
+
+std::vector<liveness::Lease::Contact> BrokerWatch::lease_contacts() const {
+  std::vector<liveness::Lease::Contact> contacts;
+  for (const auto& [id, watched] : watched_)
+    if (!watched.is_fenced) contacts.push_back({watched.probe->is_absent(), watched.confirmed_until});
+  return contacts;
+}
+
+void BrokerWatch::publish_disks() {
+  replica::PeerDisks disks;
+  for (const auto& [id, watched] : watched_) {
+    if (watched.probe->support() == PeerProbe::Support::unsupported || !watched.disks.has_value()) continue;
+    const bool is_current = watched.probe->is(liveness::PeerState::responsive) && !watched.probe->is_refused();
+    disks[id] = is_current ? *watched.disks : replica::DiskState::unchecked;
+  }
+  if (disks == published_disks_) return;
+  published_disks_ = std::move(disks);
+  if (options_.on_peer_disks) options_.on_peer_disks(published_disks_);
+}
+
+void BrokerWatch::tick(Offset applied) {
   detector_.tick(reactor_.now());
   silent_.clear();
   replica::ProbeResults results;
@@ -53,8 +109,11 @@ void BrokerWatch::tick() {
     }
     if (probe.is(liveness::PeerState::responsive) && !probe.is_refused()) results[id] = replica::ProbeResult::responds;
     if (probe.support() == PeerProbe::Support::unsupported) results[id] = replica::ProbeResult::unsupported;
+    if (watched.pending.has_value() && watched.pending->metadata_offset <= applied)
+      watched.confirmed_until = std::exchange(watched.pending, std::nullopt)->until;
     log_change(id, watched);
   }
+  publish_disks();
   if (results == published_) return;
   published_ = std::move(results);
   if (options_.on_probe_results) options_.on_probe_results(published_);

@@ -1,6 +1,5 @@
 // Detects frozen and unreachable nodes long before Kafka's timeouts do (docs/decisions/0012). Runs the probes of this
-// node and, on the active controller, the fencing. It only starts fencing and elections earlier, so no guarantee
-// depends on its being right. Used on core 0.
+// node, the leases and, on the active controller, the fencing. Used on core 0.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +8,9 @@
 #include "engine/controller/broker_connections.h"
 #include "engine/liveness/broker_watch.h"
 #include "engine/liveness/controller_watch.h"
+#include "engine/liveness/lease_renewer.h"
 #include "engine/liveness/silence_fencer.h"
+#include "machines/liveness/lease_grants.h"
 
 namespace highwater::engine {
 
@@ -35,12 +36,14 @@ class LivenessMonitor final : public ReportListener {
   LivenessMonitor& operator=(const LivenessMonitor&) = delete;
 
   void on_report(liveness::Report report) override;
+  liveness::LeaseResponse on_lease_request(liveness::LeaseRequest request) override;
   LivenessMetrics metrics() const;
 
  private:
   io::Task<void> run();
   void follow_metadata();
   void follow_role();
+  void renew_lease();
 
   Deps deps_;
   LivenessOptions options_;
@@ -50,6 +53,8 @@ class LivenessMonitor final : public ReportListener {
   std::uint64_t fenced_count_ = 0;
   BrokerWatch brokers_;
   ControllerWatch controller_;
+  liveness::LeaseGrants grants_;
+  std::optional<LeaseRenewer> renewer_;  // on a broker
   std::optional<SilenceFencer> fencer_;  // while this node leads the quorum
   io::TaskGroup task_;                   // last, so that the coroutine is destroyed before the members it uses
 };

@@ -9,7 +9,12 @@
 #include "foundation/base/ids.h"
 #include "foundation/base/time.h"
 #include "link/security.h"
+#include "machines/replica/disk_health.h"
 #include "machines/replica/pulse.h"
+
+namespace highwater::liveness {
+class Lease;
+}
 
 namespace highwater::engine {
 
@@ -19,6 +24,8 @@ struct LivenessOptions {
   link::Security broker_security = {};
   // Called on core 0 when the results of a broker's probes have changed.
   std::function<void(const replica::ProbeResults&)> on_probe_results = {};
+  std::function<void(const replica::PeerDisks&)> on_peer_disks = {};  // likewise
+  liveness::Lease* lease = nullptr;                                   // to be renewed; null on a node that is no broker
 };
 
 struct LivenessMetrics {
@@ -32,6 +39,7 @@ struct LivenessMetrics {
   std::vector<Peer> peers;
   std::uint64_t silences = 0;        // times that this node found a peer silent
   std::uint64_t fenced_brokers = 0;  // by this node as the active controller, for their silence
+  bool holds_lease = true;
 };
 
 }  // namespace highwater::engine

@@ -15,11 +15,13 @@ constexpr Duration suspended_sleep = Duration::from_seconds(3600);
 
 }  // namespace
 
-PeerProbe::PeerProbe(io::Reactor& reactor, liveness::FailureDetector& detector, Target target, MakeRequest make_request)
+PeerProbe::PeerProbe(io::Reactor& reactor, liveness::FailureDetector& detector, Target target, MakeRequest make_request,
+                     OnResponse on_response)
     : reactor_(reactor),
       detector_(detector),
       target_(std::move(target)),
       make_request_(std::move(make_request)),
+      on_response_(std::move(on_response)),
       wake_(reactor),
       task_(reactor.ready()) {
   detector_.watch(target_.node, reactor_.now());
@@ -98,6 +100,7 @@ io::Task<link::LinkResult<void>> PeerProbe::probe(Duration timeout) {
   if (!response.has_value()) co_return std::unexpected(response.error());
   refusals_ = 0;
   detector_.on_heard(target_.node, reactor_.now(), reactor_.now() - sent);
+  if (on_response_) on_response_(sent, response->body);
   co_return link::LinkResult<void>{};
 }
 

@@ -18,6 +18,7 @@ class PeerProbe {
  public:
   enum class Support : std::uint8_t { unknown, supported, unsupported };
   using MakeRequest = std::function<link::Channel::Outgoing(link::Channel&)>;
+  using OnResponse = std::function<void(Instant sent, ByteView body)>;
   struct Target {
     NodeId node = no_node;
     io::Address address;
@@ -25,7 +26,8 @@ class PeerProbe {
   };
 
   // The detector must outlive this.
-  PeerProbe(io::Reactor& reactor, liveness::FailureDetector& detector, Target target, MakeRequest make_request);
+  PeerProbe(io::Reactor& reactor, liveness::FailureDetector& detector, Target target, MakeRequest make_request,
+            OnResponse on_response = {});
   PeerProbe(const PeerProbe&) = delete;
   PeerProbe& operator=(const PeerProbe&) = delete;
 
@@ -35,6 +37,10 @@ class PeerProbe {
   bool is(liveness::PeerState state) const;
   // Whether its last attempts to connect have failed at once.
   bool is_refused() const { return refusals_ > 1; }
+  // Such a node takes no part in failure detection.
+  bool is_absent() const { return is_refused() || support_ == Support::unsupported; }
+  // For how long after a probe was sent its response confirms this node's lease.
+  Duration lease_length() const { return detector_.lease_length(target_.node); }
   LivenessMetrics::Peer metrics() const;
 
   // A probe in flight still completes, so that the length of the node's pause is measured.
@@ -52,6 +58,7 @@ class PeerProbe {
   liveness::FailureDetector& detector_;
   Target target_;
   MakeRequest make_request_;
+  OnResponse on_response_;
   Support support_ = Support::unknown;
   std::uint64_t refusals_ = 0;  // since the last response to a probe
   bool suspended_ = false;

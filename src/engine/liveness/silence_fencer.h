@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <vector>
 
 #include "foundation/base/log.h"
 #include "io/reactor.h"
+#include "machines/liveness/lease_grants.h"
 #include "machines/liveness/silence_agreement.h"
 #include "machines/metadata/image.h"
 
@@ -22,6 +24,8 @@ class SilenceFencer {
     ControllerEventQueue& events;
     std::uint64_t& fenced_count;
     Logger log;
+    liveness::LeaseGrants& leases;
+    Epoch epoch;  // of this term
   };
   SilenceFencer(Deps deps, NodeId self, Duration floor);
 
@@ -32,12 +36,14 @@ class SilenceFencer {
  private:
   io::Task<void> fence(liveness::SilenceAgreement::Verdict verdict);
   io::Task<void> demote(std::vector<NodeId> unreachable);
+  std::vector<Uuid> begin_demoting(const std::vector<NodeId>& unreachable);
 
   Deps deps_;
   Duration floor_;
   liveness::SilenceAgreement agreement_;
   std::set<NodeId> in_progress_;
   std::vector<NodeId> unreachable_;  // as the controller knows them
+  std::map<NodeId, Instant> unreachable_since_;
   bool is_demoting_ = false;
   Instant next_demotion_;
   io::TaskGroup tasks_;  // last, so that the coroutines are destroyed before the members they use

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/partition/leader_lease.h"
 #include "engine/partition/partition.h"
 #include "protocol/records/batch_patch.h"
 
@@ -192,11 +193,14 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
   switch (job.options.acks) {
     case Acks::none:
       if (store_.unwritten_bytes() <= unwritten_max) {
+        note_acks_one(decision.last_offset + 1);
+        settle();
         appends_.on_completed(ticket, ErrorCode::none);
         break;
       }
       [[fallthrough]];  // backpressure: the disk is behind
     case Acks::leader:
+      note_acks_one(decision.last_offset + 1);
       leader_->wait(ticket, decision.last_offset + 1, replica::Need::local);
       settle();
       break;
@@ -205,6 +209,28 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
       settle();
       break;
   }
+}
+
+void Partition::note_acks_one(Offset end) {
+  if (acks_one_ == nullptr || acks_one_->is_expired) {
+    if (leader_->followers().empty()) return;
+    acks_one_ = lease_.declare(identity_.id.topic_id);
+    if (acks_one_ == nullptr) return;
+  }
+  acks_one_->last_write = reactor_.now();
+  acks_one_end_ = std::max(acks_one_end_, end);
+  check_lease();
+}
+
+void Partition::check_lease() {
+  if (acks_one_ == nullptr) return;
+  const bool is_allowed = reactor_.now() < acks_one_->local_acks_until;
+  leader_->set_local_acks(is_allowed ? replica::LocalAcks::allowed : replica::LocalAcks::withheld);
+}
+
+void Partition::on_lease_renewed() {
+  check_lease();
+  settle();
 }
 
 TransactionResult Partition::begin_transaction(const TransactionQuery& query) {

@@ -17,6 +17,7 @@ void Partition::follow(NodeId leader) {
     following_.leader = leader;
     following_.epoch = leader_epoch_;
     following_.has_response = false;
+    following_.refused_at = no_offset;
     following_.leaders_high_watermark = 0;
     following_.leaders_log_start = 0;
   }
@@ -102,7 +103,8 @@ void Partition::begin_at(Offset start) {
 }
 
 io::Future<io::Done> Partition::committed(Offset end) {
-  if (following_.leader == no_node || !online_ || may_acknowledge(end)) return io::Future<io::Done>::ready({});
+  if (following_.leader == no_node || !online_ || store_.disk().is_stalled || may_acknowledge(end))
+    return io::Future<io::Done>::ready({});
   auto [promise, future] = reactor_.make_future<io::Done>();
   following_.waiters.push_back({end, std::move(promise)});
   return std::move(future);
@@ -114,7 +116,7 @@ bool Partition::may_acknowledge(Offset end) const {
 
 // Also releases waiters when the log was truncated or the replica stopped following.
 void Partition::notify_waiters() {
-  const bool waits = following_.leader != no_node && online_ && !resigned_;
+  const bool waits = following_.leader != no_node && online_ && !resigned_ && !store_.disk().is_stalled;
   std::erase_if(following_.waiters, [&](Following::Waiter& waiter) {
     if (waits && !may_acknowledge(waiter.end)) return false;
     waiter.promise.complete({});

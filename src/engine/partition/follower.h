@@ -52,7 +52,9 @@ struct Following {
   // The latest values received in this epoch.
   Offset leaders_high_watermark = 0;
   Offset leaders_log_start = 0;
-  bool start_moves = false;  // a new start offset is being checkpointed; fetching waits for it
+  bool start_moves = false;       // a new start offset is being checkpointed; fetching waits for it
+  Offset refused_at = no_offset;  // the log end when the disk last refused a write
+  bool must_back_off = false;
   std::vector<Waiter> waiters;
 };
 

@@ -81,6 +81,7 @@ struct ReadOptions {
   std::string rack = {};
   // Allows records to be returned as a file range, for zero-copy sends.
   bool may_stay_in_file = false;
+  bool lacks_lease = false;  // set by the ReadProcessor: leaders that may have been replaced refuse the read
 };
 
 struct AbortedTransaction {

@@ -25,6 +25,7 @@ Partition::Partition(Deps deps, Identity identity, const configs::TopicSettings&
       store_({deps.reactor, deps.shared, deps.store_counters, deps.logger}, identity_.path, settings, *this),
       brokers_(deps.brokers),
       lag_max_(deps.lag_max),
+      lease_(deps.lease),
       tasks_(deps.reactor.ready()) {}
 
 Partition::~Partition() {
@@ -36,6 +37,7 @@ io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::op
   auto opened = co_await store_.open(plan);
   if (!opened.has_value()) {
     logger_.error("Partition {}-{} is offline: {}", identity_.topic, identity_.id.index, opened.error().text);
+    if (opened.error().cause == OpenFailure::Cause::no_room) store_.disk().wants_check = true;
     integrity.failed_to_open = opened.error().cause == OpenFailure::Cause::damage;
     co_return opened;
   }
@@ -120,9 +122,19 @@ void Partition::stop_leading() {
   leader_->on_taken_back(-1);
   const replica::Leader::Output output = leader_->take_output();
   leader_.reset();
+  acks_one_.reset();
+  acks_one_end_ = 0;
   for (const replica::Answered& answered : output.answers)
     appends_.on_completed(answered.ticket, ErrorCode::not_leader_or_follower);
   events_.on_not_leading(*this);
+}
+
+// With the next epoch, assign() ignores the outdated metadata, and clients are told to refresh theirs.
+void Partition::step_down(Epoch ended) {
+  if (!leader_.has_value() || leader_epoch_ != ended) return;
+  ++leader_epoch_;
+  stop_leading();
+  events_.on_change(*this);
 }
 
 void Partition::resign() {
@@ -168,6 +180,7 @@ ErrorCode Partition::check_leader(Epoch callers_epoch) const {
 
 void Partition::on_progress() {
   if (!leader_.has_value()) return note_copied();
+  check_lease();
   // After a change to fsync durability the durable end is behind what was committed already.
   leader_->on_local_ends({store_.written_end(), std::max(leader_->committed_end(), store_.committed_end())},
                          reactor_.now());
@@ -183,7 +196,11 @@ void Partition::on_ready() {
 
 void Partition::on_rolled_back(Offset end) {
   forget_above(end);
-  if (!leader_.has_value()) return notify_waiters();
+  if (!leader_.has_value()) {
+    following_.refused_at = end;
+    following_.must_back_off = true;
+    return notify_waiters();
+  }
   leader_->on_taken_back(end);
   settle();
 }

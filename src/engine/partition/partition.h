@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/partition/assignment.h"
@@ -27,7 +28,9 @@
 
 namespace highwater::engine {
 
+class LeaderLease;
 class Partition;
+struct AcksOneTopic;
 
 // Returns the batch validation rules for a topic's settings.
 records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64_t inflated_max);
@@ -88,6 +91,7 @@ class Partition final : private StoreListener {
     Logger logger;
     const replica::Brokers& brokers;
     Duration lag_max;  // replica.lag.time.max.ms
+    LeaderLease& lease;
   };
   struct Identity {
     TopicPartition id;
@@ -114,6 +118,8 @@ class Partition final : private StoreListener {
   void configure(const configs::TopicSettings& settings);
   // Fails all pending and future requests with NOT_LEADER_OR_FOLLOWER.
   void resign();
+  // Stops leading without waiting for the metadata. Only if the controller has ended that leader epoch.
+  void step_down(Epoch ended);
   // Takes the replica offline permanently.
   void fail(const std::string& reason);
   // As LogStore::close_but_for.
@@ -132,7 +138,12 @@ class Partition final : private StoreListener {
     return leads() ? 0 : std::max<Offset>(following_.leaders_high_watermark - store_.end(), 0);
   }
   CopyOutcome copy(ByteView records, const LeaderResponse& answer);
-  // Ready when all records below `end` may be acknowledged, or when the replica stops following.
+  // Whether the disk has refused the records that follow the log end.
+  bool is_copy_refused() const { return following_.refused_at == store_.written_end(); }
+  // True once after each such refusal.
+  bool take_copy_refusal() { return std::exchange(following_.must_back_off, false); }
+  void on_disk_stalled() { notify_waiters(); }
+  // Ready when all records below `end` may be acknowledged, when the replica stops following, or its disk stalls.
   io::Future<io::Done> committed(Offset end);
   // Returns the leader's log start offset if this log should adopt it, and then pauses fetching.
   std::optional<Offset> begin_following_start();
@@ -143,6 +154,14 @@ class Partition final : private StoreListener {
 
   void append(AppendJob job);
   void forget(replica::TicketId ticket);
+  // Acknowledges the acks=1 writes that have waited for the lease.
+  void on_lease_renewed();
+  // Whether a change of leader could lose an acks=0 or acks=1 write.
+  bool has_unreplicated_acks() const { return std::min(acks_one_end_, store_.end()) > high_watermark_; }
+  // Whether another replica could take over from this leader without an unclean election.
+  bool may_be_replaced() const {
+    return leads() && (leader_->in_sync().largest_size() > 1 || !leader_->enough_in_sync());
+  }
   // A producer is about to write here in a transaction.
   TransactionResult begin_transaction(const TransactionQuery& query);
   bool has_open_transaction(ProducerId producer, std::int16_t epoch) const;
@@ -218,6 +237,8 @@ class Partition final : private StoreListener {
   void finish(AppendJob& job, ByteView batch, const records::Verdict& verdict);
   void admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict);
   void refuse(const AppendJob& job, ErrorCode error, std::string message = {});
+  void note_acks_one(Offset end);
+  void check_lease();
   void stop_leading();
   void follow(NodeId leader);
   void note_copied();
@@ -250,6 +271,9 @@ class Partition final : private StoreListener {
   LogStore store_;
   const replica::Brokers& brokers_;
   Duration lag_max_;
+  LeaderLease& lease_;
+  std::shared_ptr<AcksOneTopic> acks_one_;  // null until this leader takes such a write
+  Offset acks_one_end_ = 0;
   std::optional<replica::Leader> leader_;
   Following following_;
   Epoch leader_epoch_ = no_epoch;

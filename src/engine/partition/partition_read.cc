@@ -42,6 +42,7 @@ Offset Partition::lowest_start() const {
 
 ErrorCode Partition::check_reader(Epoch callers_epoch, const ReadOptions& options) const {
   const ErrorCode error = check_leader(callers_epoch);
+  if (options.lacks_lease && error == ErrorCode::none && may_be_replaced()) return ErrorCode::not_leader_or_follower;
   const bool follows = error == ErrorCode::not_leader_or_follower && !resigned_;
   if (!follows || options.replica >= 0 || !options.may_read_from_follower) return error;
   return truncating_to_.has_value() ? ErrorCode::offset_not_available : ErrorCode::none;

@@ -39,7 +39,7 @@ class Repairer::Impl final : public DamageListener {
         logger_(deps.logger),
         targets_(reactor_, host_.hosted()),
         peers_(reactor_, deps.image, options),
-        handover_({reactor_, deps.controller, deps.image, options.node_id, logger_}),
+        handover_({reactor_, deps.controller, deps.image, options.node_id, logger_, deps.host.hosted()}),
         scrubber_(reactor_, logger_, targets_, counters_, options.scrub),
         tasks_(reactor_.ready()) {
     host_.hosted().set_damage_listener(this);

@@ -68,6 +68,8 @@ io::Future<std::vector<AppendOutcome>> PartitionRouter::append_on(CoreIndex core
       });
 }
 
+replica::DiskState PartitionRouter::disk_state() const { return managers_[self_]->disk_state(); }
+
 bool PartitionRouter::append_here(AppendCall& call) { return managers_[self_]->append_here(call); }
 
 io::Future<std::vector<ReadOutcome>> PartitionRouter::read_on(CoreIndex core, std::vector<ReadPart> parts,

@@ -15,6 +15,7 @@
 #include "io/future.h"
 #include "io/task.h"
 #include "machines/metadata/image.h"
+#include "machines/replica/disk_health.h"
 
 namespace highwater::engine {
 
@@ -59,6 +60,7 @@ class PartitionRouter {
   // Returns the index of the log directory configured with exactly this path.
   std::optional<std::size_t> find_directory(std::string_view path) const;
   bool directory_failed(std::size_t number) const;
+  replica::DiskState disk_state() const;
   // Starts the moves, which continue in the background.
   io::Task<std::vector<ErrorCode>> move_logs(std::vector<MoveQuery> queries);
 

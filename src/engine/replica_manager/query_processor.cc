@@ -8,11 +8,12 @@
 namespace highwater::engine {
 
 QueryProcessor::QueryProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions,
-                               LogDirsProxy& log_dirs)
+                               LogDirsProxy& log_dirs, LeaderLease& lease)
     : reactor_(reactor),
       logger_(std::move(logger)),
       partitions_(partitions),
       log_dirs_(log_dirs),
+      lease_(lease),
       tasks_(reactor.ready()) {}
 
 void QueryProcessor::find_offsets(std::vector<OffsetQuery> queries, Isolation isolation,
@@ -23,6 +24,9 @@ void QueryProcessor::find_offsets(std::vector<OffsetQuery> queries, Isolation is
 io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolation isolation,
                                         Reply<std::vector<OffsetResult>> reply) {
   std::vector<OffsetResult> results(queries.size());
+  bool has_lease = lease_.is_held();
+  if (!has_lease && std::ranges::any_of(queries, [this](const OffsetQuery& query) { return needs_lease(query); }))
+    has_lease = co_await lease_.wait();
   for (std::size_t i = 0; i < queries.size(); ++i) {
     co_await partitions_.wait_until_created(reactor_, queries[i].partition);
     const auto serving = partitions_.serving(queries[i].partition);
@@ -35,22 +39,17 @@ io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolat
     results[i] = co_await hosted.partition->find_offset(queries[i], isolation);
     if (results[i].error == ErrorCode::kafka_storage_error && hosted.is_online())
       partitions_.report_suspect(queries[i].partition, no_offset);
-    const bool asks_end = queries[i].timestamp == latest_timestamp && queries[i].replica == no_node;
-    if (asks_end && results[i].error == ErrorCode::none && may_be_replaced(*hosted.partition))
+    if (!has_lease && results[i].error == ErrorCode::none && needs_lease(queries[i]))
       results[i] = {.error = ErrorCode::offset_not_available};
     hosted.users.end();
   }
   reply.complete(std::move(results));
 }
 
-// If all other in-sync replicas are silent, this leader may be cut off, and one of them may have taken more records.
-bool QueryProcessor::may_be_replaced(const Partition& partition) const {
-  if (!partition.leads() || partition.leader()->in_sync().size() < 2) return false;
-  return std::ranges::all_of(partition.leader()->in_sync().members(), [&](NodeId id) {
-    const auto probed = probe_results_.find(id);
-    return id == partition.identity().self ||
-           (probed != probe_results_.end() && probed->second == replica::ProbeResult::silent);
-  });
+// A successor may have taken more records, or deleted some.
+bool QueryProcessor::needs_lease(const OffsetQuery& query) const {
+  const auto serving = partitions_.serving(query.partition);
+  return query.replica == no_node && serving.has_value() && (*serving)->partition->may_be_replaced();
 }
 
 void QueryProcessor::delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply) {

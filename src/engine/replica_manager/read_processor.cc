@@ -50,11 +50,12 @@ class Budget {
 }  // namespace
 
 ReadProcessor::ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines,
-                             FollowerMonitor& followers)
+                             FollowerMonitor& followers, LeaderLease& lease)
     : reactor_(reactor),
       partitions_(partitions),
       deadlines_(deadlines),
       followers_(followers),
+      lease_(lease),
       tasks_(reactor.ready()) {}
 
 void ReadProcessor::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -65,7 +66,27 @@ void ReadProcessor::read(std::vector<ReadPart> parts, ReadOptions options, std::
   call->watch = watch;
   if (options.replica >= 0) followers_.on_fetch(options.replica);
   if (options.replica >= 0 && options.has_arrived_now) note_fetches(*call);
+  const bool waits_for_lease = !lease_.is_held() && needs_lease(*call);
+  call->reading = waits_for_lease;
   calls_.emplace(id, std::move(call));
+  if (waits_for_lease) return tasks_.spawn(serve_with_lease(id));
+  serve(id, When::enough);
+}
+
+// Followers are served, since their fetches are what confirms a write. So is a read that arrived under the lease.
+bool ReadProcessor::needs_lease(const Call& call) const {
+  if (call.options.replica >= 0 || !call.options.has_arrived_now) return false;
+  return std::ranges::any_of(call.parts, [this](const ReadPart& part) {
+    const auto serving = partitions_.serving(part.partition);
+    return serving.has_value() && (*serving)->partition->may_be_replaced();
+  });
+}
+
+io::Task<void> ReadProcessor::serve_with_lease(std::uint64_t id) {
+  const bool is_held = co_await lease_.wait();
+  Call& call = *calls_.at(id);
+  call.reading = false;
+  call.options.lacks_lease = !is_held;
   serve(id, When::enough);
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/partition/hosted_partitions.h"
+#include "engine/partition/leader_lease.h"
 #include "engine/replica_manager/deadlines.h"
 #include "engine/replica_manager/follower_monitor.h"
 #include "io/reactor.h"
@@ -19,7 +20,8 @@ namespace highwater::engine {
 
 class ReadProcessor final : private io::TurnEndHook {
  public:
-  ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines, FollowerMonitor& followers);
+  ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines, FollowerMonitor& followers,
+                LeaderLease& lease);
 
   // A non-zero `watch` identifies the read for cancel().
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -65,12 +67,14 @@ class ReadProcessor final : private io::TurnEndHook {
     };
     std::vector<Seen> seen;
     bool parked = false;   // listed in Partition::parked
-    bool reading = false;  // a task is reading files for it
+    bool reading = false;  // a task is reading files for it, or waits for the lease
     bool cancelled = false;
   };
 
   void at_turn_end() override;
   bool is_throttled(const Partition& partition, const ReadOptions& options);
+  bool needs_lease(const Call& call) const;
+  io::Task<void> serve_with_lease(std::uint64_t id);
   void note_fetches(const Call& call);
   void note_response(const Call& call, const std::vector<ReadOutcome>& outcomes);
   void serve(std::uint64_t id, When when);
@@ -88,6 +92,7 @@ class ReadProcessor final : private io::TurnEndHook {
   HostedPartitions& partitions_;
   Deadlines& deadlines_;
   FollowerMonitor& followers_;
+  LeaderLease& lease_;
   quota::ReplicationThrottle leader_throttle_;
   std::uint64_t reads_ = 0;
   std::uint64_t reads_parked_ = 0;

@@ -82,7 +82,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
             .events = *this,
             .logger = logger,
             .brokers = brokers,
-            .lag_max = options.lag_max};
+            .lag_max = options.lag_max,
+            .lease = lease};
   }
   void assign(Assignment assignment, configs::TopicSettings settings);
   // Returns the logs found at startup that no replica has claimed and whose paths were not reused.
@@ -101,7 +102,9 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   StoreShared store{reactor, options.open_files, options.tail_bytes, options.index_bytes};
   replica::Brokers brokers;
   quota::ReplicationThrottle follower_throttle;
+  replica::DiskState disk_state = replica::DiskState::unchecked;
   HostedPartitions partitions;
+  LeaderLease lease{reactor, partitions};
   Deadlines deadlines{reactor};
   LogFolders folders{reactor, logger, log_dirs, health, store.leaving};
   MoveRecovery move_recovery{reactor, logger, log_dirs, health, folders};
@@ -109,8 +112,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   AppendProcessor appends{reactor, partitions, deadlines};
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
-  ReadProcessor reads{reactor, partitions, deadlines, followers};
-  QueryProcessor queries{reactor, logger, partitions, log_dirs};
+  ReadProcessor reads{reactor, partitions, deadlines, followers, lease};
+  QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
   LogTruncator truncator{reactor, logger, partitions, log_dirs};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
@@ -256,8 +259,16 @@ void ReplicaManager::set_following_listener(FollowingListener* listener) { impl_
 
 void ReplicaManager::set_probe_results(const replica::ProbeResults& results) {
   impl_->followers.set_probe_results(results);
-  impl_->queries.set_probe_results(results);
 }
+
+LeaderLease& ReplicaManager::lease() { return impl_->lease; }
+
+DiskActivity& ReplicaManager::disk_activity(std::size_t directory) {
+  return impl_->store.disks[impl_->options.directories[directory].path];
+}
+
+void ReplicaManager::set_disk_state(replica::DiskState state) { impl_->disk_state = state; }
+replica::DiskState ReplicaManager::disk_state() const { return impl_->disk_state; }
 
 quota::ReplicationThrottle& ReplicaManager::leader_throttle() { return impl_->reads.leader_throttle(); }
 quota::ReplicationThrottle& ReplicaManager::follower_throttle() { return impl_->follower_throttle; }

@@ -22,6 +22,7 @@
 #include "io/task.h"
 #include "machines/configs/topic_settings.h"
 #include "machines/quota/replication_throttle.h"
+#include "machines/replica/disk_health.h"
 #include "machines/replica/pulse.h"
 
 namespace highwater::engine {
@@ -148,6 +149,11 @@ class ReplicaManager {
   // Sets the brokers that may join an ISR. Call before the assignments of the same metadata image.
   void set_brokers(replica::Brokers brokers);
   void set_probe_results(const replica::ProbeResults& results);
+  LeaderLease& lease();
+  DiskActivity& disk_activity(std::size_t directory);
+  // Of the whole broker, for the responses to probes.
+  void set_disk_state(replica::DiskState state);
+  replica::DiskState disk_state() const;
   // Limits the bytes that this core sends to out-of-sync followers (KIP-73).
   quota::ReplicationThrottle& leader_throttle();
   // Limits the bytes that its own out-of-sync replicas fetch.

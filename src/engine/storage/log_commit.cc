@@ -17,6 +17,8 @@ namespace {
 
 constexpr Duration no_room_line_interval = Duration::from_seconds(10);
 
+using DiskOperation = DiskActivity::Operation;
+
 }  // namespace
 
 void LogStore::append(ByteView batch, const log::BatchFacts& facts) {
@@ -96,7 +98,11 @@ io::Task<void> LogStore::commit_loop() {
 io::Task<IoStatus> LogStore::sync_written(Offset end) {
   for (;;) {
     allow_write_ahead();
-    auto synced = co_await sync_all();
+    IoStatus synced;
+    {
+      const DiskOperation operation(disk_, DiskOperation::Kind::sync);
+      synced = co_await sync_all();
+    }
     if (synced.has_value()) {
       durable_end_ = end;
       answer_flushes();
@@ -131,6 +137,7 @@ io::Task<IoStatus> LogStore::write_group(std::vector<Staged> group) {
 }
 
 io::Task<IoStatus> LogStore::write_run(std::span<const Staged> run) {
+  const DiskOperation operation(disk_, DiskOperation::Kind::write);
   Segment& segment = *run.front().segment;
   std::uint64_t bytes = 0;
   for (const Staged& piece : run) bytes += piece.length;
@@ -158,6 +165,7 @@ io::Task<IoStatus> LogStore::write_run(std::span<const Staged> run) {
 
 // The segment before is complete in its file by now.
 io::Task<IoStatus> LogStore::begin_segment(Segment& segment) {
+  const DiskOperation operation(disk_, DiskOperation::Kind::sync);
   // By number: appends add segments meanwhile, and those below the log's start may go.
   for (std::size_t i = 0; segments_[i].get() != &segment;) {
     Segment& older = *segments_[i];
@@ -176,11 +184,13 @@ io::Task<IoStatus> LogStore::begin_segment(Segment& segment) {
     auto saved = co_await files.replace_file(segment.path(suffix::snapshot), std::move(content));
     if (!saved.has_value()) co_return saved;
     segment.start_snapshot = {};
+    ++disk_.progress;
   }
   auto epochs = co_await save_epochs();
   if (!epochs.has_value()) co_return epochs;
   auto extents = co_await extents_.save();
   if (!extents.has_value()) co_return extents;
+  ++disk_.progress;
   auto file = co_await segment.log.use(io::OpenMode::create_truncate);
   if (!file.has_value()) co_return std::unexpected(file.error());
   // The name must be durable before anything in the file is called durable.
@@ -231,6 +241,7 @@ io::Task<IoStatus> LogStore::sync_segment(Segment& segment) {
     if (!synced.has_value()) co_return std::unexpected(IoError::media);
   }
   ++counters_.syncs;
+  ++disk_.progress;
   counters_.sync_latency.record(reactor_.now() - started);
   segment.synced = std::max(segment.synced, covered);
   co_return IoStatus{};
@@ -294,6 +305,7 @@ io::Task<IoStatus> LogStore::write_indexes(Segment& segment) {
   if (!offsets.has_value()) co_return offsets;
   auto times = co_await files.write_file(segment.path(suffix::time_index), Slice::copy_of(segment.times.encode(0)));
   if (!times.has_value()) co_return times;
+  ++disk_.progress;
   if (segment.has_aborted_file()) {
     auto aborted = co_await files.write_file(segment.path(suffix::txn_index), Slice::copy_of(segment.aborted.encode()));
     if (!aborted.has_value()) co_return aborted;
@@ -308,6 +320,7 @@ io::Task<void> LogStore::commit_failed(IoError error) {
   if (state_ != State::ready) co_return;
   // Neither says anything about bytes that were there before.
   if (error == IoError::no_space || error == IoError::too_many_files) {
+    if (error == IoError::no_space) ++disk_.no_space;
     tell_of_no_room(error);
     co_await roll_back();
     co_return;

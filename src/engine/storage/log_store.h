@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/storage/disk_activity.h"
 #include "engine/storage/leaving_files.h"
 #include "engine/storage/open_files.h"
 #include "engine/storage/segment.h"
@@ -58,6 +59,7 @@ struct StoreShared {
   TailMemory tails;
   IndexMemory indexes;
   WrittenBytes written;
+  DiskActivities disks;
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
   std::uint64_t large_write_bytes = 0;               // highwater.large.write.bytes; 0: no write is large
@@ -186,6 +188,8 @@ class LogStore final : private io::TurnEndHook {
   std::uint64_t unwritten_bytes() const;
   std::size_t segment_count() const { return segments_.size(); }
   const std::string& directory() const { return directory_; }
+  // Of the log directory that holds this log.
+  DiskActivity& disk() const { return disk_; }
 
   // Only from memory; nothing means that read() must be asked.
   std::optional<LogRead> try_read(const ReadLimits& limits);
@@ -427,6 +431,7 @@ class LogStore final : private io::TurnEndHook {
   StoreCounters& counters_;
   Logger logger_;
   std::string directory_;
+  DiskActivity& disk_ = shared_.disks[directory_.substr(0, directory_.rfind('/'))];
   configs::TopicSettings settings_;
   StoreListener& listener_;
   State state_ = State::closed;

@@ -23,6 +23,9 @@ constexpr ConfigKey own_rows[] = {
      "Rate at which a broker copies for automatic balancing, on top of the writes to the moving partitions."},
     {"highwater.cores", int32, "0", "0..64", medium, read_only, built,
      "Reactors, one per core; 0 takes one on one or two CPUs, else half of them, at most 4."},
+    {"highwater.disk.stall.max.ms", int32, "4000", "0..", medium, read_only, built,
+     "How long writes to a log directory may wait while no sync completes there. Then, as when the directory is full, "
+     "its replicas leave their leaderships and in-sync sets to brokers that can write. 0 turns both off."},
     {"highwater.follower.silence.max.ms", int32, "500", "0..", medium, read_only, built,
      "How long a follower that has its answer may take to ask again before it counts as frozen or dead. One that holds "
      "up acks=all is then taken out of the in-sync set, as long as that leaves two replicas and min.insync.replicas. "

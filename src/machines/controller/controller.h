@@ -22,6 +22,10 @@
 #include "machines/metadata/records.h"
 #include "protocol/messages/fwd.h"
 
+namespace highwater::liveness {
+struct AcksOneTopics;
+}
+
 namespace highwater::controller {
 
 struct ControllerSettings {
@@ -102,6 +106,10 @@ class Controller {
   void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time = {});
   // A sign of life that is no heartbeat, such as a fetch of the metadata log.
   void on_contact(NodeId broker);
+  // Instead of fence_silent(), for a broker that leads a replicated partition of these topics: takes it out of all
+  // other in-sync sets. Returns nothing if it leads none.
+  std::optional<metadata::Records> demote_silent(NodeId broker, BrokerEpoch epoch,
+                                                 const liveness::AcksOneTopics& kept) const;
   // Fences a broker that several nodes find silent, and ends its session. No records if it is fenced or has restarted.
   // Returns nothing if that would cause an unclean election, which waits for the end of the session.
   std::optional<metadata::Records> fence_silent(NodeId broker, BrokerEpoch epoch);

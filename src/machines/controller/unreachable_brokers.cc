@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "machines/controller/controller.h"
+#include "machines/liveness/lease_request.h"
 #include "machines/metadata/features.h"
 
 namespace highwater::controller {
@@ -12,13 +13,14 @@ bool Controller::is_unreachable(NodeId broker) const { return std::ranges::count
 metadata::Records Controller::set_unreachable(std::vector<NodeId> brokers, Instant now,
                                               const std::vector<Uuid>& kept_topics) {
   const std::vector<NodeId> before = std::exchange(unreachable_, std::move(brokers));
+  const liveness::AcksOneTopics kept{kept_topics};
   metadata::Records records;
   const Electorate electorate{*image_, no_node, no_node};
   for (const NodeId broker : unreachable_) {
     if (!index_.leads_any(broker)) continue;
     for (const TopicPartition& where : index_.in_isr(broker)) {
       const metadata::PartitionImage& partition = *image_->find_topic(where.topic_id)->find_partition(where.index);
-      if (partition.leader != broker || std::ranges::binary_search(kept_topics, where.topic_id)) continue;
+      if (partition.leader != broker || kept.contains(where.topic_id)) continue;
       const auto successor = std::ranges::find_if(partition.replicas, [&](NodeId node) {
         return std::ranges::count(partition.isr, node) > 0 && !is_unreachable(node) &&
                electorate.accepts(node, partition);

@@ -1,5 +1,6 @@
 // What the controller does by itself: whom it takes for dead and when, and the elections that nobody asked for.
 #include "machines/controller/test_world.h"
+#include "machines/liveness/lease_request.h"
 #include "protocol/messages/incremental_alter_configs_request.h"
 #include "protocol/messages/incremental_alter_configs_response.h"
 
@@ -262,6 +263,26 @@ TEST_CASE("a silent broker is fenced once, and may return or restart at once") {
   CHECK_FALSE(world.beat(silent, World::Wish::serve).is_fenced);
   CHECK(fence(epoch));
   world.join(silent, 2);
+}
+
+TEST_CASE("a silent broker keeps only the partitions that it leads with acks=1 writes") {
+  Cluster world;
+  world.create("t", 3, 3);
+  world.create("other", 3, 3);
+  const NodeId silent = world.leader();
+  const BrokerEpoch epoch = world.image->find_broker(silent)->epoch;
+  const liveness::AcksOneTopics kept{{world.image->find_topic("t")->id}};
+  CHECK_FALSE(world.controller.demote_silent(silent, epoch, {}).has_value());
+  CHECK_FALSE(world.controller.demote_silent(silent, epoch, {{Uuid::from_halves(7, 7)}}).has_value());
+  world.apply(world.controller.demote_silent(silent, epoch, kept).value_or(metadata::Records{}));
+  CHECK_FALSE(world.is_fenced(silent));
+  CHECK(world.leader() == silent);
+  CHECK(world.partition("t").isr.size() == 3);
+  for (std::int32_t index = 0; index < 3; ++index) {
+    const metadata::PartitionImage& partition = *world.image->find_topic("other")->find_partition(index);
+    CHECK(partition.leader != silent);
+    CHECK(partition.isr.size() == 2);
+  }
 }
 
 TEST_CASE("silence alone causes no unclean election") {

@@ -15,6 +15,9 @@ constexpr std::int64_t delay_factor = 3;
 // Enough to reconnect with TLS and SASL, and then to be probed.
 constexpr std::int64_t round_trip_factor = 10;
 constexpr std::int64_t floor_factor_max = 8;
+constexpr Duration lease_length_min = Duration::from_ms(500);
+// From sending one probe to the response to the next are two round trips.
+constexpr std::int64_t lease_round_trips = 3;
 
 Duration divided(Duration time, std::int64_t parts) { return {time.nanoseconds / parts}; }
 
@@ -31,6 +34,10 @@ Duration FailureDetector::measured_tolerance(const Peer& peer) const {
 
 Duration FailureDetector::limit_of(const Peer& peer) const {
   return probe_interval() + std::max(floor_, measured_tolerance(peer));
+}
+
+Duration FailureDetector::lease_length(NodeId id) const {
+  return std::max({floor_, lease_length_min, round_trip(id) * lease_round_trips});
 }
 
 Duration FailureDetector::late_after(const Peer& peer) const {

@@ -45,6 +45,8 @@ class FailureDetector {
   // A longer gap is an outage and does not raise the limit, so a probe need not wait longer.
   Duration outage_after(NodeId id) const { return limit(id) + floor_; }
   Duration round_trip(NodeId id) const { return peers_.at(id).round_trip; }
+  // Less than the limit that the peer applies to this node, unless the floor is too short to renew a lease in time.
+  Duration lease_length(NodeId id) const;
 
  private:
   struct Peer {

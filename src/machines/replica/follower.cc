@@ -10,14 +10,14 @@ void Follower::on_fetch(const FollowerFetch& fetch, Offset leader_end) {
   std::optional<Instant> caught_up;
   if (fetch.next_wanted >= leader_end) {
     caught_up = fetch.at;
-  } else if (last_.has_value() && fetch.next_wanted >= leader_end_then_) {
+  } else if (last_.has_value() && !has_left_ && fetch.next_wanted >= leader_end_then_) {
     caught_up = last_->at;
   }
   caught_up_at_ = std::max(caught_up_at_, caught_up);
   if (last_.has_value() && last_->broker_epoch != fetch.broker_epoch) told_ = {};
   leader_end_then_ = std::max(leader_end, leader_end_then_);
   last_ = fetch;
-  silent_ = false;
+  silent_ = has_left_ = false;
 }
 
 bool Follower::is_caught_up(Offset leader_end, Instant now, Duration lag_max) const {

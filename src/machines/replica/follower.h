@@ -36,7 +36,10 @@ class Follower {
   // Its broker does not ask any more, though it has its answers (Pulse). The next fetch ends that.
   void fall_silent() { silent_ = true; }
   // It is not in sync any more: until it has everything again, it counts as one that never had.
-  void fall_behind() { caught_up_at_.reset(); }
+  void fall_behind() {
+    caught_up_at_.reset();
+    has_left_ = true;
+  }
 
   NodeId id() const { return id_; }
   const std::optional<FollowerFetch>& last_fetch() const { return last_; }
@@ -56,6 +59,7 @@ class Follower {
   Told told_;
   std::optional<Instant> caught_up_at_;
   bool silent_ = false;
+  bool has_left_ = false;  // since `last_`, which therefore shows nothing about the present
 };
 
 }  // namespace highwater::replica

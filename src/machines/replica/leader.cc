@@ -45,7 +45,7 @@ const Follower* Leader::find_follower(NodeId node) const {
 void Leader::on_local_ends(Ends ends, Instant now) {
   HW_CHECK(ends.committed >= ends_.committed);
   ends_ = ends;
-  answer(local_, ends_.committed, Answer::acknowledged);
+  answer_local();
   if (std::ranges::any_of(followers_, &Follower::is_silent)) consider_leaving(now);
   advance(now);
 }
@@ -160,9 +160,19 @@ void Leader::advance(Instant now) {
     if (reached > high_watermark_) {
       high_watermark_ = reached;
       output_.high_watermark = reached;
+      answer_local();
     }
   }
   answer_committed();
+}
+
+void Leader::set_local_acks(LocalAcks acks) {
+  local_acks_ = acks;
+  answer_local();
+}
+
+void Leader::answer_local() {
+  answer(local_, local_acks_ == LocalAcks::allowed ? ends_.committed : high_watermark_, Answer::acknowledged);
 }
 
 void Leader::answer_committed() {
@@ -188,7 +198,7 @@ void Leader::wait(TicketId ticket, Offset end, Need need) {
   switch (need) {
     case Need::local:
       put(local_, {end, ticket});
-      answer(local_, ends_.committed, Answer::acknowledged);
+      answer_local();
       return;
     case Need::in_sync:
       put(committed_, {end, ticket});

@@ -31,9 +31,11 @@ using TicketId = std::uint64_t;
 
 // What an append waits for.
 enum class Need : std::uint8_t {
-  local,    // acks=1: the leader's committed end
+  local,    // acks=1: the leader's committed end, or the high watermark while local acks are withheld
   in_sync,  // acks=all: the high watermark
 };
+
+enum class LocalAcks : std::uint8_t { allowed, withheld };
 
 enum class Answer : std::uint8_t {
   acknowledged,
@@ -105,6 +107,8 @@ class Leader {
   // Now and then: a follower may have lagged for too long.
   void tick(Instant now);
 
+  // Allowed at first. A leader that may be replaced early must not acknowledge what only it has.
+  void set_local_acks(LocalAcks acks);
   // The ticket is answered when everything below `end` is where `need` wants it.
   void wait(TicketId ticket, Offset end, Need need);
   // It will not be answered any more (its deadline passed, its append was taken back).
@@ -146,6 +150,7 @@ class Leader {
   void note_leaving(const std::vector<NodeId>& in_sync_before);
   void set_replicas(const std::vector<NodeId>& replicas, Instant now);
   void advance(Instant now);
+  void answer_local();
   void answer_committed();
   static void put(Queue& waiting, Waiting one);
   void answer(Queue& waiting, Offset reached, Answer with);
@@ -167,6 +172,7 @@ class Leader {
   Offset high_watermark_;
   Ends ends_;
   Offset epoch_start_;
+  LocalAcks local_acks_ = LocalAcks::allowed;
   Queue local_;
   Queue committed_;
   Output output_;

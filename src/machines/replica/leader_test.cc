@@ -63,6 +63,33 @@ TEST_CASE("the only replica commits what its own log has committed") {
   CHECK(leader.waiting() == 0);
 }
 
+TEST_CASE("while local acks are withheld, acks=1 waits for the high watermark or for the permission") {
+  Led led(of_three());
+  Leader& leader = led.leader;
+  leader.set_local_acks(LocalAcks::withheld);
+  leader.wait(1, 5, Need::local);
+  leader.wait(2, 6, Need::local);
+  led.grow(6);
+  led.fetch(2, 6);
+  CHECK(leader.take_output().answers.empty());
+  led.fetch(3, 5);
+  CHECK(leader.take_output().answers == std::vector<Answered>{{1, Answer::acknowledged}});
+  leader.set_local_acks(LocalAcks::allowed);
+  CHECK(leader.take_output().answers == std::vector<Answered>{{2, Answer::acknowledged}});
+}
+
+TEST_CASE("a follower that has left the in-sync set and repeats its last fetch holds up nothing") {
+  Led led(of_three());
+  led.fetch(3, 0);
+  led.grow(5);
+  led.fetch(2, 5);
+  led.change({1, 2, 3}, {1, 2});
+  led.fetch(3, 0, 1000);
+  led.grow(6, 1000);
+  led.fetch(2, 6, 1000);
+  CHECK(led.leader.high_watermark() == 6);
+}
+
 TEST_CASE("leader keeps the ack until the slowest in-sync follower reaches the offset") {
   Led led(of_three());
   Leader& leader = led.leader;

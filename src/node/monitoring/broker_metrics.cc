@@ -123,6 +123,13 @@ void write_logs(const Snapshot& node, Report& out) {
       .add(node.offline_replicas);
   out.gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.")
       .add(node.offline_directories);
+  for (const auto& [path, is_unwritable] : node.is_unwritable) {
+    const metrics::Labels labels = {{"path", path}};
+    out.gauge("highwater_log_dir_unwritable", "1 while the log directory is full or its syncs hang.")
+        .add(labels, is_unwritable ? 1 : 0);
+  }
+  out.counter("highwater_disk_handovers_total", "Replicas that left an in-sync set because their disk was unwritable.")
+      .add(node.disk_handovers);
   out.histogram("highwater_log_fsync_duration_seconds", "Time to sync a segment of a partition.")
       .add(node.sync_latency);
 }

@@ -8,6 +8,7 @@
 #include "engine/fetcher/fetcher.h"
 #include "engine/partition/hosted_partitions.h"
 #include "engine/quorum/quorum.h"
+#include "engine/repair/disk_monitor.h"
 #include "engine/repair/repairer.h"
 #include "engine/share/share_leader.h"
 #include "engine/share/share_node.h"
@@ -58,6 +59,9 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.sync_latency += core.replicas->counters().store.sync_latency;
   out.replication_bytes_in += core.fetcher->counters().copied_bytes;
   out.repair.push_back(core.repairer->counters());
+  out.disk_handovers += core.disks->handovers();
+  for (std::size_t i = 0; i < core.replicas->directories().size(); ++i)
+    out.is_unwritable[core.replicas->directories()[i].path] |= core.disks->is_unwritable(i);
   out.fetch_sessions += core.fetch_sessions->size();
   out.fetch_session_evictions += core.fetch_sessions->evictions();
   out.shares += core.shares->leader().counters();

@@ -17,6 +17,8 @@ void write_liveness_metrics(const engine::LivenessMetrics& liveness, Report& out
     out.gauge("highwater_peer_round_trip_seconds", "Smoothed round trip time of probes.")
         .add(labels, static_cast<double>(peer.round_trip.us()) / 1e6);
   }
+  out.gauge("highwater_leader_lease_expired", "1 while this broker may have been replaced as leader.")
+      .add(liveness.holds_lease ? 0 : 1);
   out.counter("highwater_peer_silences_total", "Times that this node found a peer silent.").add(liveness.silences);
   out.counter("highwater_silent_brokers_fenced_total", "Brokers that this controller fenced for their silence.")
       .add(liveness.fenced_brokers);

@@ -79,6 +79,8 @@ struct Snapshot {
   std::vector<engine::RepairCounters> repair;  // by core
   std::vector<std::string> online_directories;
   std::size_t offline_directories = 0;
+  std::map<std::string, bool> is_unwritable;  // by log directory
+  std::uint64_t disk_handovers = 0;
 
   engine::ShareCounters shares;
   engine::ShareSessionSample share_sessions;

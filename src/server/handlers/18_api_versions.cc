@@ -1,7 +1,9 @@
 // ApiVersions: what this listener serves, and the features of the cluster.
 // v3 software name and version (KIP-511), features (KIP-584) · v4 supported features from level 0 on
 #include <algorithm>
+#include <utility>
 
+#include "engine/replica_manager/partition_router.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/configs/values.h"
 #include "machines/liveness/report.h"
@@ -81,6 +83,10 @@ void serve_probe(RequestContext& context, ApiVersionsResponse& response) {
   auto& feature = response.finalized_features.emplace_back();
   feature.name = liveness::probe_feature;
   feature.min_version_level = feature.max_version_level = 1;
+  if (context.peer.listener->kind == ListenerKind::controller || context.doors.partitions == nullptr) return;
+  auto& disks = response.finalized_features.emplace_back();
+  disks.name = replica::disk_feature;
+  disks.min_version_level = disks.max_version_level = std::to_underlying(context.doors.partitions->disk_state());
 }
 
 }  // namespace

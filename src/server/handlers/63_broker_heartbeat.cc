@@ -2,6 +2,7 @@
 // v1 directories that went offline (KIP-858) · v2 cordoned directories (KIP-1066)
 #include <utility>
 
+#include "machines/liveness/lease_request.h"
 #include "machines/liveness/report.h"
 #include "protocol/messages/broker_heartbeat_request.h"
 #include "protocol/messages/broker_heartbeat_response.h"
@@ -16,15 +17,21 @@ using messages::BrokerHeartbeatResponse;
 
 namespace {
 
-// A report is no heartbeat: it renews no session, and waits for neither the controller's queue nor its disk.
+// Reports and lease requests renew no session, and wait for neither the controller's queue nor its disk.
 BrokerHeartbeatResponse take_report(RequestContext& context) {
   context.exempt_from_request_quota();
   BrokerHeartbeatResponse response;
-  auto report = liveness::decode_report(context.frame.view().subspan(context.header.size));
-  if (!report.has_value()) {
+  const ByteView body = context.frame.view().subspan(context.header.size);
+  engine::ReportListener* const listener = context.doors.broker_connections->report_listener();
+  if (auto report = liveness::decode_report(body)) {
+    if (listener != nullptr) listener->on_report(std::move(*report));
+  } else if (auto request = liveness::decode_lease_request(body)) {
+    const auto lease =
+        listener != nullptr ? listener->on_lease_request(std::move(*request)) : liveness::LeaseResponse{};
+    response.is_caught_up = lease.is_granted;
+    response.is_fenced = !lease.is_stored;
+  } else {
     response.error_code = api::wire_code(api::ErrorCode::invalid_request);
-  } else if (engine::ReportListener* listener = context.doors.broker_connections->report_listener()) {
-    listener->on_report(std::move(*report));
   }
   return response;
 }

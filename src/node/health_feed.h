@@ -1,0 +1,39 @@
+// Carries the leader lease and the disk states between failure detection, on core 0, and the partitions of each core.
+// Every core is asked on its own, so that a busy one does not cost the others their lease. Lives on core 0.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "engine/routing/cores.h"
+#include "io/task.h"
+#include "machines/liveness/lease.h"
+#include "machines/replica/disk_health.h"
+
+namespace highwater::engine {
+class DiskMonitor;
+class ReplicaManager;
+}  // namespace highwater::engine
+
+namespace highwater::node {
+
+class HealthFeed {
+ public:
+  // `valid_for` as for liveness::Lease.
+  HealthFeed(engine::Cores& cores, Duration valid_for)
+      : cores_(cores), lease_(valid_for), disks_(cores.count(), replica::DiskState::unchecked) {}
+
+  liveness::Lease& lease() { return lease_; }
+  void set_peer_disks(replica::PeerDisks peers) { peers_ = std::move(peers); }
+
+  // Never returns; destroy its frame before `host` and `monitor`, which belong to that core.
+  io::Task<void> run(engine::CoreIndex core, engine::ReplicaManager* host, engine::DiskMonitor* monitor);
+
+ private:
+  engine::Cores& cores_;
+  liveness::Lease lease_;
+  replica::PeerDisks peers_;
+  std::vector<replica::DiskState> disks_;  // by core
+};
+
+}  // namespace highwater::node

@@ -1,0 +1,63 @@
+"""A broker that cannot write gives way and returns, and a leader that is cut off loses no acks=1 record. The times are
+measured by tests/interop/sick_nodes.py."""
+
+import unittest
+
+from harness import BINARY, NodeTest
+from kafka_wire import Connection
+from leader_changes import create_led_by, in_sync, wait_for_new_leader
+from sick_cluster import Writer, sick_cluster
+from waiting import PATIENCE, until
+
+# None of Kafka's timeouts expires during a test.
+SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
+            "highwater.node.silence.min.ms": "1000", "highwater.cores": "2"}
+NOT_LEADER_OR_FOLLOWER = 6
+
+
+class SickNodes(NodeTest):
+    def start(self, **settings):
+        self.cluster = self.enterContext(sick_cluster(self.folder, BINARY, {**SETTINGS, **settings}))
+        self.quorum, self.nodes, self.disk = self.cluster.quorum, self.cluster.nodes, self.cluster.disk
+        self.controller = self.quorum.leader()
+        self.victim, self.third = self.quorum.others(self.controller)
+
+    def check_gives_way(self, harm, cause):
+        create_led_by(self.quorum, "led", self.victim)
+        create_led_by(self.quorum, "followed", self.third)
+        with Writer(self.cluster, "led", -1, self.victim) as led, Writer(self.cluster, "followed", -1, self.third) as followed:
+            led.wait_for(3)
+            harm(self.nodes[self.victim].data)
+            for writer in (led, followed):
+                until(PATIENCE, f"{writer.topic} without the victim", lambda w=writer: self.victim not in in_sync(self.nodes[self.third], w.topic))
+                writer.wait_for(3)
+            until(PATIENCE, "the warning", lambda: f"cannot be written: {cause}" in self.nodes[self.victim].process.output)
+            self.assertEqual(self.cluster.metric("highwater_log_dir_unwritable", self.victim), 1)
+            self.disk.heal()
+        self.assertEqual((self.cluster.lost(led), self.cluster.lost(followed)), ([], []))
+        until(PATIENCE, "a writable directory", lambda: self.cluster.metric("highwater_log_dir_unwritable", self.victim) == 0)
+
+    def test_a_broker_with_a_full_disk_gives_way_and_returns(self):
+        self.start(**{"highwater.node.silence.min.ms": "600000"})
+        self.check_gives_way(self.disk.fill, "it is full")
+
+    def test_a_broker_whose_syncs_hang_gives_way_and_returns(self):
+        self.start(**{"highwater.node.silence.min.ms": "600000", "highwater.disk.stall.max.ms": "2000"})
+        self.check_gives_way(self.disk.hang, "no sync has completed")
+
+    def test_a_leader_that_is_cut_off_loses_no_acks_one_record_and_stops_serving(self):
+        self.start()
+        create_led_by(self.quorum, "quick", self.victim)
+        create_led_by(self.quorum, "durable", self.victim)
+        with Writer(self.cluster, "quick", 1, self.victim) as writer:
+            writer.wait_for(100)
+            with self.cluster.cut_off(self.victim):
+                wait_for_new_leader(self.quorum, "durable", self.victim)
+                with Connection(self.nodes[self.victim].port) as connection:
+                    until(PATIENCE, "a refused read", lambda: connection.fetch("durable", 0, 0)[0] == NOT_LEADER_OR_FOLLOWER)
+            writer.wait_for(10)
+        self.assertEqual(self.cluster.lost(writer), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
