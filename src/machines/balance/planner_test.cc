@@ -390,21 +390,25 @@ TEST_CASE("batches hold every move once and limit what one broker receives") {
   CHECK(left == 0);
 }
 
-// A tenth of the brokers is new, and one leaves. Returns the steps per partition.
-double plan_at_scale(std::size_t brokers, std::size_t partitions) {
-  Random random(1);
-  Cluster cluster;
-  while (cluster.brokers.size() < brokers * 9 / 10) add_brokers(cluster, "abcdef");
-  add_partitions(cluster, partitions, 3, random, 1000);
+// Like the controller, which uses all brokers for a topic before it uses one again. For three replicas.
+void place_many_topics(Cluster& cluster) {
   divide_into_topics(cluster, {1, 6, 12, 50, 3, 24, 600});
-  // Like the controller, which uses all brokers for a topic before it uses one again.
   const std::size_t used = cluster.brokers.size();
-  for (std::size_t place = 0; place < 3 * partitions; ++place)
+  for (std::size_t place = 0; place < 3 * cluster.partitions.size(); ++place)
     cluster.partitions[place / 3].replicas[(place + place / used) % 3] = cluster.brokers[place % used].id;
   for (Partition& partition : cluster.partitions) {
     partition.isr = partition.replicas;
     partition.leader = partition.replicas[0];
   }
+}
+
+// A tenth of the brokers is new, and one leaves. Returns the steps per partition.
+double plan_at_scale(std::size_t brokers, std::size_t partitions, bool has_many_topics = false) {
+  Random random(1);
+  Cluster cluster;
+  while (cluster.brokers.size() < brokers * 9 / 10) add_brokers(cluster, "abcdef");
+  add_partitions(cluster, partitions, 3, random, 1000);
+  if (has_many_topics) place_many_topics(cluster);
   while (cluster.brokers.size() < brokers) add_brokers(cluster, "abcdef");
   cluster.brokers.resize(brokers);
   cluster.brokers[0].is_leaving = true;
@@ -420,6 +424,10 @@ double plan_at_scale(std::size_t brokers, std::size_t partitions) {
 
 TEST_CASE("200 brokers and 200,000 partitions cost no more per partition than a tenth of them") {
   CHECK(plan_at_scale(200, 200'000) <= 1.5 * plan_at_scale(20, 20'000));
+}
+
+TEST_CASE("spreading 2,000 topics over 200 brokers takes few steps and few copies") {
+  CHECK(plan_at_scale(200, 200'000, true) <= 75);
 }
 
 }  // namespace

@@ -12,6 +12,8 @@ namespace {
 
 constexpr PartitionIndex unreached = UINT32_MAX;
 constexpr int attempts_max = 8;  // chains from one broker for which no second chain is found
+// Brokers that one search within a topic reaches. Longer chains are costly and remove only differences of two.
+constexpr std::size_t reached_max = 16;
 
 struct Handover {
   PartitionIndex partition;
@@ -51,10 +53,9 @@ class LeaderSpreader {
       const BrokerIndex leader = layout_.leader(index);
       if (const std::int32_t count = led(topic, leader); count >= gap) donors.emplace(count, leader);
     }
-    settled_.clear();
     bool changed = false;
     for (const auto& [count, from] : donors) {
-      while (led(topic, from) - fewest >= gap && !settled_.contains(from) && layout_.steps() < steps_max_ &&
+      while (led(topic, from) - fewest >= gap && layout_.steps() < steps_max_ &&
              relieve(topic, from, led(topic, from) - gap))
         changed = true;
     }
@@ -102,7 +103,7 @@ class LeaderSpreader {
     int attempts = 0;
     bool is_relieved = false;
     const auto is_done = [&](BrokerIndex to) {
-      if (led(topic, to) > led_max) return false;
+      if (led(topic, to) > led_max) return search.queue.size() >= reached_max;
       const bool has_capacity = total(to) <= total_max;
       const Chain chain = hand_over(search, to);
       is_relieved = has_capacity || make_up_for(to, total_max);
@@ -112,8 +113,6 @@ class LeaderSpreader {
     };
     const Topic& range = layout_.topic(topic);
     run(search, range.first, range.end, [](const Handover&) { return true; }, is_done);
-    // No chain leaves this set, and later searches start from brokers that lead no more.
-    if (attempts == 0) settled_.insert(search.queue.begin(), search.queue.end());
     return is_relieved;
   }
 
@@ -143,7 +142,6 @@ class LeaderSpreader {
   std::uint64_t steps_max_;
   std::vector<std::vector<PartitionIndex>> adjustable_;  // by broker, ascending
   double mean_total_ = 0;
-  std::set<BrokerIndex> settled_;
 };
 
 }  // namespace
