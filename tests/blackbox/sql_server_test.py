@@ -7,6 +7,7 @@ import os
 import pty
 import re
 import select
+import signal
 import subprocess
 import threading
 import time
@@ -16,6 +17,7 @@ from pathlib import Path
 from doc_runner import DocTest
 from harness import BINARY
 
+from relay import Relay
 from services import Platform, services_program, write_properties
 from waiting import PATIENCE, until
 
@@ -291,12 +293,11 @@ class Shell(SqlTest):
         for statement in ("SHOW TYPES;", "SELECT * FROM s;"):
             self.assertIn("Check --url", self.platform.command("sql", "-e", statement, f"{self.sql.url}/other").stderr)
 
-    def test_a_terminal_has_completion_history_and_live_tables(self):
-        self.start()
-        self.ksql(stream("typed_words"))
+    def open_shell(self, url):
+        """The process, and a function that types keys and waits for a pattern in the output."""
         terminal, device = pty.openpty()
         self.addCleanup(os.close, terminal)
-        shell = subprocess.Popen(["setsid", "--ctty", services_program(BINARY, "sql"), "sql", self.sql.url], stdin=device, stdout=device,
+        shell = subprocess.Popen(["setsid", "--ctty", services_program(BINARY, "sql"), "sql", url], stdin=device, stdout=device,
                                  stderr=device, env={"HOME": self.folder, "TERM": "xterm"})
         self.addCleanup(os.close, device)
         self.addCleanup(shell.kill)
@@ -308,31 +309,38 @@ class Shell(SqlTest):
                 self.assertTrue(select.select([terminal], [], [], PATIENCE)[0], (expected, output))
                 output += os.read(terminal, 65536).decode()
 
-        def interrupt():
-            """Repeats Ctrl-C, because libedit misses one that arrives between its output and its next read."""
-            output = bytearray()
-
-            def prompted():
-                os.write(terminal, b"\x03")
-                while b"sql> " not in output and select.select([terminal], [], [], 0.5)[0]:
-                    output.extend(os.read(terminal, 65536))
-                return b"sql> " in output
-
-            until(PATIENCE, "the prompt", prompted)
-
         send("", "sql> ")
+        return shell, send
+
+    def test_one_ctrl_c_discards_the_line_while_the_editor_is_not_reading(self):
+        self.start()
+        relay = Relay(self.sql.port, 0, record=True)
+        self.addCleanup(relay.close)
+        shell, send = self.open_shell(f"http://127.0.0.1:{relay.port}")
+        self.sql.send(signal.SIGSTOP)
+        self.addCleanup(self.sql.send, signal.SIGCONT)
+        send("SELECT * FROM t\t", "FROM t")
+        until(PATIENCE, "the request for completion", lambda: any(b"SHOW STREAMS" in sent for sent in relay.recorded))
+        send("\x03", "sql> ")
+        send("exit\n", "exit")
+        self.assertEqual(shell.wait(PATIENCE), 0)
+
+    def test_a_terminal_has_completion_history_and_live_tables(self):
+        self.start()
+        self.ksql(stream("typed_words"))
+        shell, send = self.open_shell(self.sql.url)
         send("SELECT * FROM t\t", "YPED_WORDS")  # not TABLE or TRIM
         send("\n", r"\.\.\.> ")
         send("exit\n", r"not complete.*\.\.\.> ")
-        interrupt()
+        send("\x03", "sql> ")
         send("SELECT k, SUM(v) AS total FROM typed_w\t", "TYPED_WORDS|ORDS")
         send("\n", r"\.\.\.> ")
         send("GROUP BY k EMIT CHANGES;\n", "0 changes")
         self.insert("typed_words", [("a", 1), ("a", 2)])
         send("", r"\x1b\[\dA.* a \| 3\r\n2 changes")
-        interrupt()
+        send("\x03", "sql> ")
         send("\x1b[A", "EMIT CHANGES")
-        interrupt()
+        send("\x03", "sql> ")
         send("exit\n", "exit")
         self.assertEqual(shell.wait(PATIENCE), 0)
         history = Path(self.folder, ".highwater_sql_history")

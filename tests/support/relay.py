@@ -13,10 +13,11 @@ def hang_up(connection: socket.socket) -> None:
 
 
 class Relay:
-    """Forwards `port` to `target_port`; `round_trip` is in seconds."""
+    """Forwards `port` to `target_port`; `round_trip` is in seconds. With `record`, `recorded` holds what each client sent."""
 
-    def __init__(self, target_port: int, round_trip: float) -> None:
-        self.target_port, self.round_trip = target_port, round_trip
+    def __init__(self, target_port: int, round_trip: float, record: bool = False) -> None:
+        self.target_port, self.round_trip, self.record = target_port, round_trip, record
+        self.recorded: list[bytearray] = []
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.lock = threading.Lock()
@@ -45,7 +46,7 @@ class Relay:
         with client, socket.socket() as server, contextlib.suppress(OSError):
             # A server accepts one and a half round trips after the SYN, when the first request arrives too.
             time.sleep(self.round_trip)
-            requests = self.read(client)
+            requests = self.read(client, self.record)
             time.sleep(self.round_trip / 2)
             try:
                 with self.lock:
@@ -58,13 +59,18 @@ class Relay:
             finally:
                 hang_up(client)
 
-    def read(self, source: socket.socket) -> queue.Queue[tuple[float, bytes]]:
+    def read(self, source: socket.socket, record: bool = False) -> queue.Queue[tuple[float, bytes]]:
         """Queues each chunk with the time at which it is due. An empty chunk ends the stream."""
         chunks: queue.Queue[tuple[float, bytes]] = queue.Queue()
+        copy = bytearray()
+        if record:
+            self.recorded.append(copy)
 
         def run() -> None:
             with contextlib.suppress(OSError):
                 while data := source.recv(65536):
+                    if record:
+                        copy.extend(data)
                     chunks.put((time.monotonic() + self.round_trip / 2, data))
             chunks.put((time.monotonic() + self.round_trip / 2, b""))
 

@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
-#include <csignal>
 #include <cstdlib>
 
 #include "foundation/base/utf8.h"
@@ -31,15 +30,6 @@ Ctrl-C stops a query, and exit or Ctrl-D leaves the shell.
   SET 'auto.offset.reset' = 'earliest';   makes new queries read a stream's old records too
   DEFINE name = 'value';   RUN SCRIPT 'file.sql';
 )";
-
-// A signal handler can reach only static data.
-std::atomic<bool>& catch_interrupts() {
-  static std::atomic<bool> interrupted;
-  struct sigaction action = {};
-  action.sa_handler = [](int) { interrupted = true; };
-  sigaction(SIGINT, &action, nullptr);
-  return interrupted;
-}
 
 Result<ScriptOptions> read_options(const tools::Arguments& arguments) {
   ScriptOptions options{.output = {.row_limit = arguments.long_integer("--query-row-limit")}};
@@ -98,11 +88,10 @@ int run_shell(ScriptRunner& runner, std::atomic<bool>& interrupted) {
     return words;
   });
   for (std::string text;;) {
-    interrupted = false;
-    const std::optional<std::string> line = editor.read(text.empty() ? "sql> " : "...> ");
+    const std::optional<std::string> line = editor.read(text.empty() ? "sql> " : "...> ", interrupted);
     if (!line) {
       print_text("\n");
-      if (!interrupted) return 0;
+      if (!interrupted.exchange(false)) return 0;
       text.clear();
       continue;
     }
@@ -121,6 +110,7 @@ int run_shell(ScriptRunner& runner, std::atomic<bool>& interrupted) {
       }
       if (!may_hold_secrets(text)) editor.remember(text.substr(0, text.find_last_not_of('\n') + 1));
       if (const Result<void> done = runner.run(text); !done) services::report(done.error());
+      interrupted = false;
     }
     text.clear();
   }

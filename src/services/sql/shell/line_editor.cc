@@ -1,11 +1,15 @@
 #include "services/sql/shell/line_editor.h"
 
+#include <fcntl.h>
 #include <histedit.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cctype>
+#include <cerrno>
 #include <clocale>
+#include <csignal>
 #include <cstdio>
 #include <vector>
 
@@ -20,10 +24,33 @@ constexpr std::size_t max_listed_words = 200;
 
 bool is_word_character(char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '`'; }
 
+void end_standard_input() {
+  const int saved_errno = errno;
+  if (const int empty = open("/dev/null", O_RDONLY | O_CLOEXEC); empty > STDIN_FILENO) {
+    dup2(empty, STDIN_FILENO);
+    close(empty);
+  }
+  errno = saved_errno;
+}
+
 }  // namespace
 
+std::atomic<bool>& catch_interrupts() {
+  static std::atomic<bool> interrupted;  // a signal handler can reach only static data
+  struct sigaction action = {};
+  action.sa_handler = [](int) {
+    interrupted = true;
+    end_standard_input();
+  };
+  sigaction(SIGINT, &action, nullptr);
+  return interrupted;
+}
+
 LineEditor::LineEditor(std::string history_path, Words words)
-    : history_path_(std::move(history_path)), words_(std::move(words)), history_(history_init()) {
+    : history_path_(std::move(history_path)),
+      words_(std::move(words)),
+      terminal_(fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)),
+      history_(history_init()) {
   if (std::setlocale(LC_CTYPE, "") == nullptr || MB_CUR_MAX == 1) std::setlocale(LC_CTYPE, "C.UTF-8");
   HistEvent event{};
   ::history(history_, &event, H_SETSIZE, history_entries);
@@ -44,6 +71,8 @@ LineEditor::LineEditor(std::string history_path, Words words)
 }
 
 LineEditor::~LineEditor() {
+  dup2(terminal_, STDIN_FILENO);
+  close(terminal_);
   el_end(editor_);
   history_end(history_);
 }
@@ -54,11 +83,14 @@ LineEditor& LineEditor::of(EditLine* editor) {
   return *static_cast<LineEditor*>(self);
 }
 
-std::optional<std::string> LineEditor::read(std::string prompt) {
+std::optional<std::string> LineEditor::read(std::string prompt, const std::atomic<bool>& interrupted) {
+  // In this order, a signal either is seen here or ends the input of el_gets.
+  dup2(terminal_, STDIN_FILENO);
+  if (interrupted) return std::nullopt;
   prompt_ = std::move(prompt);
   int count = 0;
   const char* line = el_gets(editor_, &count);
-  if (line == nullptr || count <= 0) return std::nullopt;
+  if (line == nullptr || count <= 0 || interrupted) return std::nullopt;
   return line;
 }
 
