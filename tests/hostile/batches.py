@@ -53,12 +53,14 @@ def zstd_bomb():
 def gzip_bomb():
     head = giant_record_head(900 << 20)
     import zlib
-    packer = zlib.compressobj(9, zlib.DEFLATED, 31)
-    data = packer.compress(head)
-    zeros = bytes(1 << 20)
-    for _ in range(900):
-        data += packer.compress(zeros)
-    return compressed(GZIP, data + packer.compress(b"\0") + packer.flush())
+    packer, zeros = zlib.compressobj(9, zlib.DEFLATED, -15), bytes(1 << 20)
+    # After a full flush, a block does not depend on earlier ones and can be repeated.
+    first, repeated = (packer.compress(part) + packer.flush(zlib.Z_FULL_FLUSH) for part in (head, zeros))
+    checksum = zlib.crc32(head)
+    for part in [zeros] * 900 + [b"\0"]:
+        checksum = zlib.crc32(part, checksum)
+    trailer = checksum.to_bytes(4, "little") + (len(head) + (900 << 20) + 1).to_bytes(4, "little")
+    return compressed(GZIP, b"\x1f\x8b\x08" + bytes(7) + first + repeated * 900 + packer.compress(b"\0") + packer.flush() + trailer)
 
 
 def lz4_bomb():

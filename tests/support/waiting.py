@@ -1,18 +1,28 @@
 """How long tests wait, and how: for what can be seen, never for a time."""
 
+import resource
 import time
 
 # Seconds for what takes one on an idle machine. Tests share theirs with others, and a busy machine is no finding.
 PATIENCE = 120
 
 
+def cpu_seconds_used():
+    """By this thread and by the commands that have ended."""
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.thread_time() + children.ru_utime + children.ru_stime
+
+
 def until(seconds, what, attempt):
     """Calls `attempt` until it gives something true; AssertionError with `what` after `seconds`."""
-    deadline = time.monotonic() + seconds
+    begun = time.monotonic()
     while True:
+        used = cpu_seconds_used()
         result = attempt()
         if result:
             return result
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - begun
+        if waited > seconds:
             raise AssertionError(f"{what} did not come true within {seconds} s")
-        time.sleep(0.005)
+        # In a long wait, costly attempts must leave the CPU to the servers.
+        time.sleep(max(0.005, min(4 * (cpu_seconds_used() - used), waited / 10, 0.2)))
