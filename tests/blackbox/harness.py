@@ -1,7 +1,6 @@
 """The base class of tests that run `highwater` commands in a temporary directory, on ports that the system chooses. The
 environment variable HIGHWATER names the binary."""
 
-import functools
 import os
 import shutil
 import subprocess
@@ -27,23 +26,6 @@ def run(*arguments, timeout=PATIENCE, user=None):
     with open(BINARY, "rb") as program:
         return subprocess.run([f"/proc/self/fd/{program.fileno()}", *arguments], capture_output=True, text=True,
                               timeout=timeout, user=user, pass_fds=[program.fileno()])
-
-
-def races_a_timeout(test):
-    """For a test that must act within one of the node's timeouts. A stalled machine fails one attempt, a bug fails all three."""
-
-    @functools.wraps(test)
-    def attempts(self):
-        for _ in range(2):
-            try:
-                return test(self)
-            except (AssertionError, OSError) as error:
-                print(f"{test.__name__} runs again after: {error}", file=sys.stderr)
-                self.doCleanups()
-                self.setUp()
-        return test(self)
-
-    return attempts
 
 
 class NodeTest(unittest.TestCase):

@@ -4,7 +4,7 @@ import subprocess
 import unittest
 
 from sasl_harness import SaslTest
-from harness import BINARY, races_a_timeout
+from harness import BINARY
 from identity_providers import Kdc
 from sasl_client import client_settings
 
@@ -52,10 +52,8 @@ class Kerberos(SaslTest):
             self.assertIn("TimeoutException", output)
             self.assertIn("Cannot contact any KDC", output)
 
-    @races_a_timeout
     def test_nodes_replicate_and_renew_with_kerberos(self):
-        self.start_pair(self.own, self.own, SERVICE | {"connections.max.reauth.ms": 3000})
-        self.produce_steadily(self.client("Ann"), 4)
+        self.check_renewals(self.own, self.own, SERVICE, self.client("Ann"))
 
     def test_a_bad_setting_stops_the_start(self):
         self.start_fails(self.own, {}, "sasl.kerberos.service.name")

@@ -10,16 +10,14 @@ import time
 import unittest
 
 from harness import NodeTest
-from cpu_time import loop_seconds
+from cpu_time import loop_seconds_until_readable
 from measure_test import idle_percent, rss_mib
-from waiting import PATIENCE
 
 CONNECTIONS = 20_000
 SPARE_DESCRIPTORS = 500  # of the node, for what is not a client, and of this process
 KIB_EACH = 16
 CPU_PERCENT = 1.0
 FIRST_ANSWER_MS = 10
-GENEROSITY = 3  # of CPU time, which a busy machine accounts coarsely
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, 0)
 BIND_ADDRESS_NO_PORT = 24
 BACKLOG = 25  # half of what may wait to be accepted: beyond that the kernel drops SYNs, and a second is lost
@@ -74,18 +72,11 @@ class ManyConnections(NodeTest):
             self.assertTrue(client.recv(4096))
 
     def first_answer_ms(self):
-        begun = loop_seconds(self.node.process.pid)
         with connect(self.node.port) as client:
-            ask(client)
-        return (loop_seconds(self.node.process.pid) - begun) * 1000
-
-    def first_answers(self):
-        """Sorted; until three are as fast as they should be, because others use this machine too."""
-        answers = []
-        end = time.monotonic() + PATIENCE
-        while len(answers) < 9 or (answers[2] >= FIRST_ANSWER_MS and time.monotonic() < end):
-            answers = sorted([*answers, self.first_answer_ms()])
-        return answers
+            client.sendall(API_VERSIONS)
+            waited = loop_seconds_until_readable(self.node.process.pid, client)
+            self.hear([client])
+        return waited * 1000
 
     def test_idle_connections_cost_little_and_disturb_nobody(self):
         pid = self.node.process.pid
@@ -95,14 +86,14 @@ class ManyConnections(NodeTest):
         begun = time.monotonic()
         self.open_all()
         opened = time.monotonic() - begun
-        percent = idle_percent(pid, CPU_PERCENT * GENEROSITY)
+        percent = idle_percent(pid)
         each = (rss_mib(pid) - before) * 1024 / self.count
-        answers = self.first_answers()
+        answers = sorted(self.first_answer_ms() for _ in range(9))
         print(f"\n{self.count} idle connections, opened in {opened:.1f} s: {each:.2f} KiB each, {percent:.2f} % of a core; "
               f"first answer to a new client {answers[len(answers) // 2]:.2f} ms, slowest of {len(answers)} {answers[-1]:.2f} ms")
         self.assertLess(each, KIB_EACH)
-        self.assertLess(percent, CPU_PERCENT * GENEROSITY)
-        self.assertLess(answers[2], FIRST_ANSWER_MS)
+        self.assertLess(percent, CPU_PERCENT)
+        self.assertLess(answers[len(answers) // 2], FIRST_ANSWER_MS)
         self.assertTrue(all(ask(client) for client in self.clients[:: self.count // 100]))
 
 

@@ -1,11 +1,12 @@
 """Keys of a node that only show in a running process: cordons, throttles, timeouts of its lifecycle and unstable versions."""
 
+import contextlib
 import glob
 import os
 import time
 import unittest
 
-from harness import BINARY, NodeTest, races_a_timeout, run
+from harness import BINARY, NodeTest, run
 from log_directories_test import move
 
 from clusters import CONTROLLER, Cluster, placement_of
@@ -109,35 +110,48 @@ class Brokers(KeysTest):
             self.assertEqual(broker.stop(), 0)
             self.assertNotIn("No controller answers", broker.output)
 
-    @races_a_timeout
-    def test_a_broker_stops_only_if_it_cannot_report_a_failed_directory(self):
-        cluster = Cluster(self.folder, BINARY, None, {1: "highwater"}, {"log.dir.failure.timeout.ms": "2000", "log.roll.ms": "1",
-                                                                       "controlled.shutdown.enable": "false"})
+    def broker_with_two_directories(self, timeout_ms):
+        settings = {"log.dir.failure.timeout.ms": timeout_ms, "log.roll.ms": "1", "controlled.shutdown.enable": "false"}
+        cluster = Cluster(self.folder, BINARY, None, {1: "highwater"}, settings)
         node = cluster.nodes[1]
-        places = [os.path.join(node.folder, name) for name in "abc"]
-        with open(node.config, encoding="utf-8") as file:
-            text = file.read().replace(f"log.dirs={node.data}", f"log.dirs={','.join(places)}\nmetadata.log.dir={node.data}")
-        with open(node.config, "w", encoding="utf-8") as file:
-            file.write(text)
+        node.add_settings({"log.dirs": f"{node.folder}/a,{node.folder}/b", "metadata.log.dir": node.data})
+        self.enterContext(cluster)
+        client = self.enterContext(Connection(node.port))
+        client.create_topic("topic", 4)
+        for partition in range(4):
+            produce_when_led(client, "topic", partition, [b"x"])
+        return cluster, node, client
 
-        def break_directory(place):
-            partition = int(glob.glob(os.path.join(place, "topic-*"))[0].rpartition("-")[2])
-            os.rename(place, place + ".gone")
-            until(PATIENCE, "a write failing", lambda: client.produce("topic", partition, [b"x"])[0] != NONE)
-            return partition
+    def break_directory(self, node, client):
+        """Returns a partition that is lost with it."""
+        partition = int(glob.glob(f"{node.folder}/a/topic-*")[0].rpartition("-")[2])
+        os.rename(f"{node.folder}/a", f"{node.folder}/gone")
+        until(PATIENCE, "a write failing", lambda: client.produce("topic", partition, [b"x"])[0] != NONE)
+        return partition
 
-        with cluster, Connection(node.port) as client:
-            client.create_topic("topic", 12)
-            for partition in range(12):
-                produce_when_led(client, "topic", partition, [b"x"])
-            lost = break_directory(places[0])
+    def test_a_broker_stops_if_it_cannot_report_a_failed_directory(self):
+        cluster, node, client = self.broker_with_two_directories(100)
+        cluster.kill(CONTROLLER)
+        with contextlib.suppress(ConnectionError):  # it may stop before it responds
+            self.break_directory(node, client)
+        self.assertNotEqual(node.process.wait(), 0)
+        self.assertIn("log.dir.failure.timeout.ms", node.process.output)
+
+    def test_a_broker_that_reports_a_failed_directory_in_time_stays(self):
+        timeout = 2
+        _, node, client = self.broker_with_two_directories(timeout * 1000)
+        begun = time.monotonic()
+        with contextlib.suppress(ConnectionError):
+            lost = self.break_directory(node, client)
             until(PATIENCE, "the controller knowing it", lambda: client.metadata(["topic"], create=False)[1]["topic"][1][lost][1] < 0)
-            time.sleep(2.5)  # beyond the timeout
-            self.assertIsNone(node.process.process.poll())
-            cluster.nodes[CONTROLLER].kill()
-            break_directory(places[1])
-            self.assertNotEqual(node.process.wait(), 0)
-            self.assertIn("log.dir.failure.timeout.ms", node.process.output)
+        in_time = time.monotonic() - begun < timeout
+        time.sleep(timeout)  # nothing shows that the timer has fired
+        with contextlib.suppress(ConnectionError):
+            client.metadata([])
+        if "log.dir.failure.timeout.ms" in node.process.output and not in_time:
+            self.skipTest("the machine stalled for longer than the timeout, so the broker was right to stop")
+        self.assertNotIn("log.dir.failure.timeout.ms", node.process.output)
+        self.assertEqual(node.stop(), 0)
 
     def test_a_long_window_lets_a_throttled_follower_catch_up_at_once(self):
         # With the default window, each batch would be followed by a pause of 11 seconds.

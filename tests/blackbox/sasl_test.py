@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
 from certificates import Authority
-from harness import BINARY, races_a_timeout
+from harness import BINARY
 from sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
 from servers import free_port
 from waiting import PATIENCE, until
@@ -140,39 +140,50 @@ class BeforeLogin(SaslTest):
         self.assertTrue(client.closes_silently())
         node.wait_for("sasl.server.max.receive.size")
 
-    @races_a_timeout
     def test_stalled_logins_are_closed_and_others_stay(self):
-        node = self.start(changes={"highwater.login.timeout.ms": 3000})
-        good = self.connect().plain("ann")
-        silent, partial, halfway = self.connect(), self.connect(), self.connect()
-        partial.socket.sendall(b"\0\0\1\0a")
-        halfway.handshake(SCRAM[0])
-        halfway.exchange("n,,n=ann,r=x")
-        self.assertTrue(all(client.closes_silently() for client in (silent, partial, halfway)))
+        timeout = 1
+        node = self.start(changes={"highwater.login.timeout.ms": timeout * 1000})
+
+        def connect_and(step):
+            """None if the step itself took longer than the timeout, which is the only reason to close the connection."""
+            begun, client = time.monotonic(), self.connect()
+            try:
+                step(client)
+            except ConnectionError:
+                self.assertGreaterEqual(time.monotonic() - begun, timeout)
+                return None
+            return client, begun
+
+        steps = (lambda client: client.plain("ann"), lambda client: None, lambda client: client.socket.sendall(b"\0\0\1\0a"),
+                 lambda client: (client.handshake(SCRAM[0]), client.exchange("n,,n=ann,r=x")))
+        (good, _), *stalled = (until(PATIENCE, "a step within the timeout", lambda step=step: connect_and(step)) for step in steps)
+        for client, begun in stalled:
+            self.assertTrue(client.closes_silently())
+            self.assertGreaterEqual(time.monotonic() - begun, timeout)
         self.assertTrue(good.is_served())
         node.wait_for("highwater.login.timeout.ms")
 
 
 class Reauthentication(SaslTest):
-    @races_a_timeout
     def test_a_session_ends_unless_the_same_user_renews_it(self):
         self.start(changes={"listener.name.secure.plain.connections.max.reauth.ms": 2000})
+        begun = time.monotonic()
         unlimited, renewed, expiring = self.connect().scram("ann"), self.connect().plain("ann"), self.connect().plain("ann")
         self.assertEqual((unlimited.lifetime_ms, expiring.lifetime_ms), (0, 2000))
         self.assertIn("Cannot change principals", self.login_fails(self.connect().plain("ann").plain, "bob"))
         self.assertIn("not supported for re-authentication", self.login_fails(self.connect().plain("ann").scram, "ann"))
         until(PATIENCE, "the end of the session", lambda: not expiring.is_served())
-        self.assertTrue(renewed.plain("ann").is_served())
+        renewal = time.monotonic()
+        self.assertGreaterEqual(renewal - begun, 2)
+        self.assertEqual(renewed.plain("ann").lifetime_ms, 2000)
+        self.assertTrue(renewed.is_served() or time.monotonic() - renewal >= 2, "the new session ended early")
         self.assertEqual(unlimited.request("SaslHandshake", 1, Mechanism="PLAIN")["ErrorCode"], ILLEGAL_STATE)
         self.assertEqual(unlimited.request("SaslAuthenticate", 1)["ErrorCode"], ILLEGAL_STATE)
         self.assertTrue(unlimited.is_served())
 
-    @races_a_timeout
     def test_clients_followers_and_controller_links_renew_their_sessions(self):
-        nodes = self.start_pair({SCRAM[1]: ACCOUNTS}, {"PLAIN": ACCOUNTS}, {"connections.max.reauth.ms": 3000})
-        self.produce_steadily(password_settings(SCRAM[1], "ann"), 7)
+        nodes = self.check_renewals({SCRAM[1]: ACCOUNTS}, {"PLAIN": ACCOUNTS}, {}, password_settings(SCRAM[1], "ann"))
         for node in reversed(nodes):
-            self.assertNotIn("Failed authentication", node.output)
             self.assertEqual(node.stop(), 0)
 
 

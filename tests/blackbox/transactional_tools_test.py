@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest, races_a_timeout
+from harness import BINARY, NodeTest
 
 from group_client import Speaker
 from txn_client import Producer, read
@@ -30,11 +30,10 @@ class TransactionalTools(NodeTest):
         return subprocess.run([tool(name), "--bootstrap-server", self.place, "--topic", "orders", *arguments], input=data,
                               capture_output=True, text=True, timeout=PATIENCE)
 
-    def seen(self, isolation: str) -> list[str]:
-        done = self.run_tool("kafka-console-consumer", "--from-beginning", "--isolation-level", isolation, "--timeout-ms", "1000")
+    def seen(self, isolation: str, count: int) -> list[str]:
+        done = self.run_tool("kafka-console-consumer", "--from-beginning", "--isolation-level", isolation, "--max-messages", str(count))
         return done.stdout.splitlines()
 
-    @races_a_timeout
     def test_the_input_of_the_console_producer_is_one_transaction(self) -> None:
         transactional = ("--command-property", "transactional.id=console")
         done = self.run_tool("kafka-console-producer", *transactional, data="one\ntwo\n")
@@ -50,8 +49,9 @@ class TransactionalTools(NodeTest):
         writer.wait(PATIENCE)  # before the input ends, which would commit
         writer.stdin.close()
         until(PATIENCE, "the end of the transaction", lambda: read(self.speaker, "orders")["stable"] == 5)
-        self.assertEqual(self.seen("read_committed"), ["one", "two"])
-        self.assertEqual(self.seen("read_uncommitted"), ["one", "two", "three"])
+        self.run_tool("kafka-console-producer", data="last\n")
+        self.assertEqual(self.seen("read_committed", 3), ["one", "two", "last"])
+        self.assertEqual(self.seen("read_uncommitted", 4), ["one", "two", "three", "last"])
 
     def test_the_performance_test_writes_in_transactions(self) -> None:
         load = ("--num-records", "200", "--record-size", "10", "--throughput", "400")

@@ -5,7 +5,7 @@ import struct
 
 from messages import load_apis
 from speech import CLOSED, SILENT, Batch, Connection, header, i32, init_producer_id, metadata, produce, record
-from waiting import PATIENCE
+from waiting import PATIENCE, until
 
 APIS = load_apis()
 FETCH, LIST_OFFSETS, CREATE_TOPICS, EPOCH_END, DESCRIBE_CONFIGS, INCREMENTAL, SCRAM, PRODUCERS = 1, 2, 19, 23, 32, 44, 51, 61
@@ -239,14 +239,25 @@ def pipelined_then_reset(server):
                                                "PartitionMaxBytes": 1 << 20}], MaxWaitMs=60_000, MinBytes=1))
     one = header(3, 1) + i32(-1)
     frames = (i32(len(one)) + one) * 999 + wait
-    for _ in range(20):
+
+    def send_and_reset(wait_for_first):
         connection = Connection(server.port)
         connection.send(frames)
+        if wait_for_first:
+            connection.receive()
         reset(connection)
+
+    # One connection at a time, so that each reuses the memory of the last: the allocator keeps the free pages of a burst.
+    for _ in range(100):
+        descriptors = server.descriptors()
+        send_and_reset(wait_for_first=True)
+        until(PATIENCE, "the connection being closed", lambda descriptors=descriptors: server.descriptors() <= descriptors)
+    if not server.comes_to_rest_below(before + 8 * MIB):
+        return "memory grew"
+    for _ in range(20):
+        send_and_reset(wait_for_first=False)
     with Connection(server.port) as connection:
-        if metadata(connection, ["plain"]) != {"plain": 0}:
-            return "another client is not served"
-    return "given up" if server.comes_to_rest_below(before + 8 * MIB) else "memory grew"
+        return "given up" if metadata(connection, ["plain"]) == {"plain": 0} else "another client is not served"
 
 
 def half_closed_in_a_frame(server):

@@ -7,6 +7,7 @@ flood_test.py BINARY FLOOD [--seconds 10] [--rate 52000] [--closing 1050] [--beg
 """
 
 import argparse
+import contextlib
 import json
 import os
 import resource
@@ -16,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
@@ -33,7 +35,6 @@ P99_FLOOR_US = 1000      # below this a difference is the scheduler's, not the n
 LOG_LINES_PER_PEER = 1.2  # per second; the generator's visitors come from 16 addresses
 PEERS = 16
 SPARE_DESCRIPTORS = 500
-ROUNDS = 4
 
 
 def resident(pid):
@@ -84,21 +85,16 @@ class Hostile:
         with open(self.log_path, "rb") as log:
             return log.read().count(b"\n")
 
-    def flood(self):
-        """A round that fails is repeated: what takes the CPU away in one does not do so in all of them, and the node would."""
-        for left in reversed(range(1 if self.arguments.strict else ROUNDS)):
-            problems = len(self.failures)
-            self.flood_round()
-            if left == 0 or len(self.failures) == problems:
-                return
-            print("--   once more", flush=True)
-            del self.failures[problems:]
-
-    def flood_round(self):
-        valid_seconds = min(self.arguments.seconds, 20)
-        valid, calm, base, valid_share = self.load("valid", valid_seconds)
-        lines, begun = self.log_lines(), time.monotonic()
-        bad, disturbed, most, share = self.load("refused", self.arguments.seconds)
+    def flood(self, control):
+        """`control` is another node, which gets valid requests. The cost of a request depends on what else the machine does, so
+        both loads run at the same time, unless rates and latencies are judged."""
+        with ThreadPoolExecutor(1) as pool:
+            reference = pool.submit(control.load, "valid", min(self.arguments.seconds, 20))
+            if self.arguments.strict:
+                reference.result()
+            lines, begun = self.log_lines(), time.monotonic()
+            bad, disturbed, most, share = self.load("refused", self.arguments.seconds)
+            valid, calm, base, valid_share = reference.result()
         lines, took = self.log_lines() - lines, time.monotonic() - begun
         limit = max(calm["p99_us"] * P99_FACTOR, P99_FLOOR_US)
         print(f"valid {valid['answered_per_s']:.0f}/s and {valid['closed_per_s']:.0f} visitors/s: node {valid_share:.0%} of "
@@ -159,6 +155,16 @@ def prepare(port):
               lambda: all(produce(connection, name, Batch().bytes()) == 0 for name in ("flooded", "probed")))
 
 
+def start_node(stack, arguments):
+    folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-flood-"))
+    node = Node(folder, arguments.binary, {"highwater.cores": "1", "log.durability": "page-cache"})
+    node.format()
+    server = node.start()
+    stack.callback(server.kill)
+    prepare(node.port)
+    return Hostile(node, server, arguments)
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("binary")
@@ -169,20 +175,13 @@ def main():
     parser.add_argument("--begun", type=int, default=10_000)
     parser.add_argument("--strict", action="store_true", help="also judge rates and latency; needs a quiet machine")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="highwater-flood-") as folder:
-        node = Node(folder, arguments.binary, {"highwater.cores": "1", "log.durability": "page-cache"})
-        node.format()
-        server = node.start()
-        try:
-            prepare(node.port)
-            hostile = Hostile(node, server, arguments)
-            hostile.flood()
-            hostile.begun_requests()
-            hostile.check("the node is alive", server.process.poll() is None)
-            status = server.stop()
-            hostile.check(f"it stops with status {status}", status == 0)
-        finally:
-            server.kill()
+    with contextlib.ExitStack() as stack:
+        control, hostile = (start_node(stack, arguments) for _ in range(2))
+        hostile.flood(control)
+        hostile.begun_requests()
+        hostile.check("the node is alive", hostile.server.process.poll() is None)
+        status = hostile.server.stop()
+        hostile.check(f"it stops with status {status}", status == 0)
     return 1 if hostile.failures else 0
 
 

@@ -6,7 +6,7 @@ import time
 
 from speech import (API_VERSIONS, CLOSED, FETCH, METADATA, PRODUCE, Answer, Connection, array, header, i16, i32,
                     metadata_errors, text, u32, uvarint)
-from cpu_time import loop_seconds
+from cpu_time import loop_seconds_until_readable
 from waiting import PATIENCE
 
 
@@ -60,28 +60,19 @@ def silent_giant(server):
 
 
 def many_empty_topics(server):
-    """A million empty names in one Metadata; another client must be served meanwhile. The best round counts, because a
-    client may wait for its CPU too."""
-    rounds = []
-    while not rounds or (len(rounds) < 5 and rounds[-1][0] > server.pause_limit):
-        rounds.append(empty_topics_round(server))
-    slowest, answer = rounds[-1]
-    if slowest > server.pause_limit:
-        return f"another client waited {slowest:.3f} s"
-    return metadata_errors(answer).get("", answer) if isinstance(answer, bytes) else answer
-
-
-def empty_topics_round(server):
-    """(seconds that another client waited at the most, the answer)."""
+    """A million empty names in one Metadata; another client must be served meanwhile."""
     body = header(METADATA, 1) + array([text("")] * 1_000_000)
     with Connection(server.port) as hostile, Connection(server.port) as other:
         hostile.frame(body)
         slowest = 0.0
         for _ in range(20):
-            begun = loop_seconds(server.process_id)
-            assert isinstance(other.exchange(header(METADATA, 1) + array([])), bytes)
-            slowest = max(slowest, loop_seconds(server.process_id) - begun)
-        return slowest, hostile.receive()
+            other.frame(header(METADATA, 1) + array([]))
+            slowest = max(slowest, loop_seconds_until_readable(server.process_id, other.socket))
+            assert isinstance(other.receive(), bytes)
+        answer = hostile.receive()
+    if slowest > server.pause_limit:
+        return f"another client waited {slowest:.3f} s"
+    return metadata_errors(answer).get("", answer) if isinstance(answer, bytes) else answer
 
 
 def strange_client_id(server):

@@ -46,6 +46,9 @@ class Target:
                     return int(line.split()[1]) * 1024
         return 0
 
+    def descriptors(self):
+        return 0 if self.process_id is None else len(os.listdir(f"/proc/{self.process_id}/fd"))
+
     def comes_to_rest_below(self, limit):
         """What is given up is given back a moment later."""
         deadline = time.monotonic() + PATIENCE
@@ -125,8 +128,6 @@ def main():
     if arguments.port:
         return observe(arguments.port, cases)
 
-    # On a busy machine requests arrive in bursts, and jemalloc returns the pages of a burst only while the process allocates.
-    os.environ["MALLOC_CONF"] = "background_thread:true,dirty_decay_ms:1000"
     with tempfile.TemporaryDirectory(prefix="highwater-hostile-") as folder:
         node = Node(folder, arguments.binary, {
             "highwater.request.read.timeout.ms": str(int(Target.read_timeout * 1000)),

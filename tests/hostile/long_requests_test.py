@@ -14,14 +14,13 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
 import long_requests  # noqa: E402
-from cpu_time import loop_seconds  # noqa: E402
+from cpu_time import loop_seconds_until_readable  # noqa: E402
 from node import Node  # noqa: E402
 from speech import API_VERSIONS, Connection, create_topic, header, metadata  # noqa: E402
 from waiting import PATIENCE  # noqa: E402
 
-# A descheduled pinger sees too long a wait, but not five times in a row. Deleting eight
-# megabytes of topic names took 95 to 158 ms on a slow machine.
-WAIT_LIMIT_MS, ATTEMPTS = 250, 5
+# Deleting eight megabytes of topic names took 95 to 158 ms on a slow machine.
+WAIT_LIMIT_MS = 250
 
 
 def ping(port, pid, pipe):
@@ -29,9 +28,9 @@ def ping(port, pid, pipe):
     question, longest = header(API_VERSIONS, 0), 0.0
     with Connection(port, timeout=PATIENCE) as connection:
         while True:
-            begun = loop_seconds(pid)
-            connection.exchange(question, PATIENCE)
-            longest = max(longest, (loop_seconds(pid) - begun) * 1000)
+            connection.frame(question)
+            longest = max(longest, loop_seconds_until_readable(pid, connection.socket) * 1000)
+            assert isinstance(connection.receive(), bytes)
             if pipe.poll(0.001):
                 if pipe.recv() == "stop":
                     return
@@ -66,14 +65,14 @@ def longest_wait(port, pinger, body):
 
 def cases(size):
     for make in long_requests.MAKERS:
-        yield make.__name__, lambda attempt, make=make: long_requests.of_bytes(make, size)
-    # What is decided and written: as many records as one batch of the metadata log holds. Each attempt names others.
-    yield "written create_topics", lambda attempt: long_requests.create_topics(5000, f"made{attempt}")
-    yield "written alter_configs", lambda attempt: long_requests.alter_configs(4999, "made0")
-    yield "metadata of all topics", lambda attempt: header(3, 1) + b"\xff\xff\xff\xff"
-    yield "written delete_topics", lambda attempt: long_requests.delete_topics(5000, f"made{attempt}")
-    yield "written alter_quotas", lambda attempt: long_requests.alter_quotas(10_000, f"made{attempt}")
-    yield "written alter_scram", lambda attempt: long_requests.alter_scram(10_000, f"made{attempt}")
+        yield make.__name__, lambda make=make: long_requests.of_bytes(make, size)
+    # What is decided and written: as many records as one batch of the metadata log holds.
+    yield "written create_topics", lambda: long_requests.create_topics(5000, "made")
+    yield "written alter_configs", lambda: long_requests.alter_configs(4999, "made")
+    yield "metadata of all topics", lambda: header(3, 1) + b"\xff\xff\xff\xff"
+    yield "written delete_topics", lambda: long_requests.delete_topics(5000, "made")
+    yield "written alter_quotas", lambda: long_requests.alter_quotas(10_000, "made")
+    yield "written alter_scram", lambda: long_requests.alter_scram(10_000, "made")
 
 
 def run(target, pid, arguments):
@@ -85,11 +84,9 @@ def run(target, pid, arguments):
     for name, make in cases(arguments.megabytes * 1_000_000):
         if arguments.only not in name:
             continue
-        waits = []
-        while len(waits) < (1 if arguments.measure else ATTEMPTS) and min(waits, default=WAIT_LIMIT_MS + 1) > WAIT_LIMIT_MS:
-            waits.append(longest_wait(target.port, pinger, make(len(waits))))
-        fits = min(waits) <= WAIT_LIMIT_MS
-        print(f"{'ok  ' if fits else 'FAIL'} {name}: {', '.join(f'{wait:.1f}' for wait in waits)} ms", flush=True)
+        wait = longest_wait(target.port, pinger, make())
+        fits = wait <= WAIT_LIMIT_MS
+        print(f"{'ok  ' if fits else 'FAIL'} {name}: {wait:.1f} ms", flush=True)
         if not fits:
             failures.append(name)
     pinger.stop()

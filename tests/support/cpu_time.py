@@ -4,8 +4,12 @@ bench/responsiveness.sh sets HIGHWATER_WALL_CLOCK=1 to apply the same limits to 
 
 import functools
 import os
+import select
+import socket
 import time
 from pathlib import Path
+
+from waiting import PATIENCE
 
 WALL_CLOCK = os.environ.get("HIGHWATER_WALL_CLOCK") == "1"
 
@@ -22,8 +26,21 @@ def loop_seconds(pid: int | None) -> float:
     return sum(int((thread / "schedstat").read_bytes().split()[0]) for thread in loop_threads(pid)) / 1e9
 
 
+def loop_seconds_until_readable(pid: int | None, client: socket.socket) -> float:
+    """How long the response to a request that was just sent takes on that clock. Only readings after which the response was
+    still missing count, so the figure does not grow while this process waits for a CPU."""
+    begun = missing = loop_seconds(pid)
+    poller = select.poll()
+    poller.register(client, select.POLLIN)
+    deadline = time.monotonic() + PATIENCE
+    while True:
+        now = loop_seconds(pid)
+        if poller.poll(1):
+            return missing - begun
+        missing = now
+        assert time.monotonic() < deadline, f"no response within {PATIENCE} s"
+
+
 def cpu_seconds(pid: int) -> float:
-    """User and system time of all threads."""
-    with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    """User and system time of all threads, from the process's CPU clock (clock_getcpuclockid)."""
+    return time.clock_gettime(~pid << 3 | 2)
