@@ -46,6 +46,7 @@ cut_to_nothing                      cluster,lagging
 watermark_before_cut                lagging
 differing_log_counts                cluster,lagging
 former_life_joins                   machines_controller_test
+last_leader_is_elected              machines_controller_test
 lost_cache_stays_eligible           machines_controller_test
 dead_broker_is_elected              cluster,lagging
 unclear_wish_forgotten              machines_replica_test

@@ -97,6 +97,17 @@ groups:
           description: >-
             Its log names each file and why the repair fails. Start the other replicas, free disk space for one segment, or
             restore the file from a backup. Then run `highwater verify` on the topic and check the disk.
+      - alert: HighwaterRecordsSetAside
+        # A broker often sets records aside before its first scrape.
+        expr: >-
+          increase(highwater_log_set_asides_total[1h]) + increase(highwater_log_set_aside_failures_total[1h]) > 0
+          or (highwater_log_set_asides_total > 0 unless highwater_log_set_asides_total offset 1h)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has committed records that their leader lacks."
+          description: >-
+            Its log names the partition and the file that holds them. Write them again with `highwater produce --segment`
+            before the file expires.
       - alert: HighwaterCoreSaturated
         expr: rate(highwater_core_cpu_seconds_total[5m]) > 0.9
         for: 15m

@@ -110,6 +110,15 @@ tests:
         exp_samples: [{labels: '{alertname="HighwaterDamagedSegments"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'highwater_log_set_asides_total{job="a",instance="n"}', values: 0x20 1x40}
+      - {series: 'highwater_log_set_aside_failures_total{job="a",instance="n"}', values: 0x60}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterRecordsSetAside"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'highwater_core_cpu_seconds_total{job="a",instance="n"}', values: 0+50x20 1058+58x40}
     promql_expr_test:
       - *quiet

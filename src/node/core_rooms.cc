@@ -30,6 +30,7 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.index_bytes = static_cast<std::size_t>(settings.own.index_bytes);
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
   options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
+  options.set_aside_retention = Duration::from_ms(config.integer("highwater.set.aside.retention.ms"));
   options.lag_max = settings.fetch.replica_lag_max;
   options.follower_silence_max = settings.own.follower_silence_max;
   return options;

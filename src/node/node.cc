@@ -8,6 +8,7 @@
 #include <set>
 
 #include "engine/auto_balance/auto_balance.h"
+#include "engine/controller/recovery_driver.h"
 #include "engine/log_cleaner/cleaner_slots.h"
 #include "engine/log_dirs/log_dirs.h"
 #include "engine/membership/broker_lifecycle.h"
@@ -337,6 +338,7 @@ void Node::Body::make_quorum() {
   options.snapshot_deletion_delay = duration_of(settings, "internal.metadata.delete.delay.millis");
   options.unstable_features = settings.unstable_feature_versions;
   options.controller = controller_settings(settings, identity.cluster_id);
+  options.controller.compares_logs = true;
   options.is_controller = settings.is_controller;
   options.joins_by_itself = settings.quorum.auto_join;
   options.controllers = controller_link(settings);
@@ -577,6 +579,11 @@ io::Task<Result<void>> Node::start() {
   if (done) done = co_await body.certificates->finish_start(body.publisher().image());
   if (done)
     body.partition_alerts.emplace(body.publisher(), body.settings.node_id, body.log.named("state.change.logger"));
+  if (done && body.settings.is_controller)
+    body.tasks->spawn(
+        engine::run_unclean_recovery({body.reactor(), body.quorum->controller_events(), body.quorum->images(),
+                                      body.settings.inter_broker_listener_name, body.security->inter_broker(),
+                                      body.log.named("highwater.UncleanRecovery")}));
   if (done && body.settings.is_broker) done = co_await body.listen();
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;

@@ -29,6 +29,7 @@ struct EpochQuery {
   TopicPartition partition;
   Epoch current_leader_epoch = no_epoch;
   Epoch leader_epoch = no_epoch;
+  bool is_for_recovery = false;  // see recovery_query.h
 };
 
 struct EpochResult {

@@ -27,33 +27,58 @@ io::Task<Offset> end_of_whole_batches(LogStore& store, Offset end) {
 
 }  // namespace
 
-LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs)
-    : logger_(std::move(logger)), partitions_(partitions), log_dirs_(log_dirs), tasks_(reactor.ready()) {}
+LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
+                           SetAside& set_aside)
+    : logger_(std::move(logger)),
+      partitions_(partitions),
+      log_dirs_(log_dirs),
+      set_aside_(set_aside),
+      tasks_(reactor.ready()) {}
 
 void LogTruncator::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
-  const auto serving = partitions_.serving(partition);
-  const ErrorCode error = serving.has_value() ? (*serving)->partition->begin_truncation(end) : serving.error();
-  if (error != ErrorCode::none) {
-    reply.complete(error);
-    return;
-  }
-  tasks_.spawn(run(partition, {end, std::nullopt}, std::move(reply)));
+  request(partition, {end, std::nullopt}, std::move(reply));
 }
 
 void LogTruncator::restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply) {
-  const auto serving = partitions_.serving(partition);
+  request(partition, {std::min<Offset>(start, 0), start}, std::move(reply));
+}
+
+// The copy comes before begin_truncation(), which lowers the high watermark and so forgets what was committed.
+void LogTruncator::request(const TopicPartition& id, Cut wanted, Reply<ErrorCode> reply) {
+  const auto serving = partitions_.serving(id);
+  if (serving.has_value() && set_aside_.is_needed(*(*serving)->partition, wanted.end)) {
+    tasks_.spawn(set_aside_first(id, (*serving)->partition->leader_epoch(), wanted, std::move(reply)));
+  } else {
+    begin(id, wanted, std::move(reply));
+  }
+}
+
+io::Task<void> LogTruncator::set_aside_first(TopicPartition id, Epoch leader_epoch, Cut wanted,
+                                             Reply<ErrorCode> reply) {
+  const auto reason = wanted.new_start.has_value() ? SetAside::Reason::deleted : SetAside::Reason::diverged;
+  const bool is_secured = co_await set_aside_.secure(id, leader_epoch, wanted.end, reason);
+  if (is_secured) {
+    begin(id, wanted, std::move(reply));
+  } else {
+    reply.complete(ErrorCode::kafka_storage_error);
+  }
+}
+
+void LogTruncator::begin(const TopicPartition& id, Cut wanted, Reply<ErrorCode> reply) {
+  using LeaderHas = Partition::LeaderHas;
+  const auto serving = partitions_.serving(id);
   ErrorCode error = serving.has_value() ? ErrorCode::none : serving.error();
-  Offset end = 0;
   if (error == ErrorCode::none) {
-    end = std::min((*serving)->partition->store().start(), start);
-    error = start < 0 ? ErrorCode::offset_out_of_range
-                      : (*serving)->partition->begin_truncation(end, Partition::LeaderHas::nothing_left);
+    Partition& partition = *(*serving)->partition;
+    if (wanted.new_start.has_value()) wanted.end = std::min(partition.store().start(), *wanted.new_start);
+    error = partition.begin_truncation(
+        wanted.end, wanted.new_start.has_value() ? LeaderHas::nothing_left : LeaderHas::other_records);
   }
   if (error != ErrorCode::none) {
     reply.complete(error);
     return;
   }
-  tasks_.spawn(run(partition, {end, start}, std::move(reply)));
+  tasks_.spawn(run(id, wanted, std::move(reply)));
 }
 
 io::Task<bool> LogTruncator::cut(Partition& partition, Cut wanted) {

@@ -7,14 +7,17 @@
 
 #include "engine/log_dirs/log_dirs_proxy.h"
 #include "engine/partition/hosted_partitions.h"
+#include "engine/replica_manager/set_aside.h"
 #include "foundation/base/log.h"
 
 namespace highwater::engine {
 
 class LogTruncator {
  public:
-  LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs);
+  LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
+               SetAside& set_aside);
 
+  // Both first set committed records aside, and reply KAFKA_STORAGE_ERROR while that is not done: call again later.
   // On success the log ends at or before `end`. An assignment that arrives meanwhile is applied afterwards.
   void truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply);
   // Empties the log and restarts it at `start`.
@@ -25,12 +28,16 @@ class LogTruncator {
     Offset end = 0;
     std::optional<Offset> new_start;  // if set, the whole log is discarded
   };
+  void request(const TopicPartition& id, Cut wanted, Reply<ErrorCode> reply);
+  io::Task<void> set_aside_first(TopicPartition id, Epoch leader_epoch, Cut wanted, Reply<ErrorCode> reply);
+  void begin(const TopicPartition& id, Cut wanted, Reply<ErrorCode> reply);
   io::Task<void> run(TopicPartition id, Cut wanted, Reply<ErrorCode> reply);
   static io::Task<bool> cut(Partition& partition, Cut wanted);
 
   Logger logger_;
   HostedPartitions& partitions_;
   LogDirsProxy& log_dirs_;
+  SetAside& set_aside_;
   io::TaskGroup tasks_;
 };
 

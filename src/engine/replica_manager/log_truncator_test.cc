@@ -1,4 +1,6 @@
 // Cuts of logs that follow, below what was committed and what the checkpoints say.
+#include <map>
+
 #include "engine/test_node/test_rig.h"
 
 namespace highwater::engine {
@@ -43,6 +45,7 @@ io::Task<void> cut_committed_records(TestNode& node) {
   auto error = co_await truncate(node, -1);
   CHECK(error == ErrorCode::offset_out_of_range);
   auto cut = truncate(node, 4);
+  while (node.host().find(test_partition())->kept_end() > 4) co_await pause(node, Duration::from_us(10));
   assign(node, test_node_id, 2);
   error = co_await std::move(cut);
   CHECK(error == ErrorCode::none);
@@ -79,8 +82,10 @@ io::Task<void> write_checkpoints_for_ever(TestNode& node) {
 io::Task<void> cut_beside_checkpoints(TestNode& node) {
   co_await follow_with_ten_records(node);
   node.tasks.spawn(write_checkpoints_for_ever(node));
+  auto cut = truncate(node, 4);
+  while (node.host().find(test_partition())->kept_end() > 4) co_await pause(node, Duration::from_us(10));
   node.moving = true;  // tells the test
-  auto error = co_await truncate(node, 4);
+  auto error = co_await std::move(cut);
   CHECK(error == ErrorCode::none);
 }
 
@@ -104,9 +109,128 @@ TEST_CASE("a power cut at any moment of a truncation leaves a log that can be op
   }
 }
 
+// The values in each set-aside file, by the first offset in its name.
+using SetAsideFiles = std::map<Offset, std::vector<std::string>>;
+
+io::Task<SetAsideFiles> set_aside_files(TestNode& node) {
+  SetAsideFiles files;
+  const auto entries = co_await node.reactor().files().list("/data");
+  for (const io::DirectoryEntry& entry : *entries) {
+    if (!entry.name.ends_with(".set-aside.log")) continue;
+    CHECK(entry.name.find(".topic-0.") == 20);
+    ReadOutcome read;
+    read.records.push_back(Slice::copy_of(as_bytes(*disk_of(node).content("/data/" + entry.name))));
+    files[std::stoll(entry.name)] = values_in(read);
+  }
+  co_return files;
+}
+
+io::Task<void> expect_all_ten_records(TestNode& node) {
+  co_await node.start(1, 5);
+  const ReadOutcome read = co_await node.read(0);
+  SetAsideFiles files = co_await set_aside_files(node);
+  if (!files.empty()) CHECK(files[4].size() == 6);
+  CHECK(values_in(read).size() + files[4].size() >= 10);
+}
+
+io::Task<void> cut_at_four(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  node.moving = true;  // tells the test
+  const ErrorCode error = co_await truncate(node, 4);
+  CHECK(error == ErrorCode::none);
+}
+
+TEST_CASE("after a power cut at any moment, committed records are in the log or set aside") {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    Rig rig(seed);
+    const TestNode& node = rig.start(cut_at_four);
+    while (!node.moving) rig.world.run_for(Duration::from_us(100));
+    rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed * seed) * 20));
+    rig.machine.power_cut();
+    rig.machine.boot();
+    rig.run(expect_all_ten_records);
+  }
+}
+
+io::Task<void> cut_on_full_disk(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  const Partition& partition = *node.host().find(test_partition());
+  // Enough for the checkpoints and the copy, but within the reserve.
+  auto ballast = co_await node.reactor().files().open("/ballast", io::OpenMode::create);
+  disk_of(node).conditions().capacity = 1'000'000;
+  std::vector<Slice> bytes;
+  bytes.push_back(Slice::copy_of(as_bytes(std::string(960'000, 'b'))));
+  const auto filled = co_await (*ballast)->write(0, std::move(bytes));
+  CHECK(filled.has_value());
+  ErrorCode error = co_await truncate(node, 4);
+  if (partition.store().settings().unclean_leader_election) {
+    CHECK(error == ErrorCode::none);
+    CHECK(partition.store().end() == 4);
+    co_return;
+  }
+  CHECK(error == ErrorCode::kafka_storage_error);
+  CHECK(partition.store().end() == 10);
+  CHECK(partition.high_watermark() == 10);
+  CHECK(node.host().counters().set_aside_failures == 1);
+  disk_of(node).conditions().capacity = 100'000'000;
+  co_await pause(node, Duration::from_seconds(10));
+  error = co_await truncate(node, 4);
+  CHECK(error == ErrorCode::none);
+  CHECK(node.host().counters().set_asides == 1);
+  const SetAsideFiles files = co_await set_aside_files(node);
+  CHECK(files == SetAsideFiles{{4, std::vector<std::string>(6, "old")}});
+}
+
+TEST_CASE("a follower keeps committed records that it cannot set aside, unless unclean elections are enabled") {
+  for (const bool is_unclean : {false, true}) {
+    configs::TopicSettings settings;
+    settings.unclean_leader_election = is_unclean;
+    Rig rig(1, settings);
+    rig.run(cut_on_full_disk);
+  }
+}
+
+io::Task<void> change_leader_during_copy(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  auto cut = truncate(node, 4);
+  co_await pause(node, Duration::from_us(10));
+  assign(node, 3, 2);
+  const ErrorCode error = co_await std::move(cut);
+  CHECK(error != ErrorCode::none);
+  CHECK(node.host().find(test_partition())->store().end() == 10);
+}
+
+TEST_CASE("a truncation is dropped if the leader changes while its records are set aside") {
+  Rig rig;
+  rig.run(change_leader_during_copy);
+}
+
 io::Future<ErrorCode> restart(TestNode& node, Offset start) {
   return node.cores().call<ErrorCode>(
       0, 0, [&node, start](Reply<ErrorCode> reply) { node.host().restart(test_partition(), start, std::move(reply)); });
+}
+
+io::Task<void> restart_and_wait_for_expiry(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  ErrorCode error = co_await truncate(node, 10);
+  CHECK(error == ErrorCode::none);
+  error = co_await restart(node, 50);
+  CHECK(error == ErrorCode::none);
+  CHECK(node.host().counters().set_asides == 0);
+  co_await pause(node, Duration::from_seconds(604'000));
+  SetAsideFiles files = co_await set_aside_files(node);
+  CHECK(files == SetAsideFiles{{0, std::vector<std::string>(10, "old")}});
+  co_await pause(node, Duration::from_seconds(2'000));
+  files = co_await set_aside_files(node);
+  CHECK(files.empty());
+}
+
+TEST_CASE("records below the leader's log start are set aside too, for seven days") {
+  Rig rig;
+  const TestNode& node = rig.start(restart_and_wait_for_expiry);
+  rig.world.run_for(Duration::from_seconds(607'000));
+  CHECK(node.tasks.size() == 0);
 }
 
 // Consumers ask whom they know, also a follower; and checkpoints are written at any time.

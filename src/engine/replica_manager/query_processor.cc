@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/replica_manager/recovery_query.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -123,7 +124,9 @@ void QueryProcessor::find_epoch_ends(std::vector<EpochQuery> queries, Reply<std:
   std::vector<EpochResult> results(queries.size());
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const auto serving = partitions_.serving(queries[i].partition);
-    if (serving.has_value()) {
+    if (queries[i].is_for_recovery) {
+      results[i] = answer_recovery_query(serving.value_or(nullptr), queries[i]);
+    } else if (serving.has_value()) {
       results[i] = (*serving)->partition->find_epoch_end(queries[i]);
     } else {
       results[i].error = serving.error();

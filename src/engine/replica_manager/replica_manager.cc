@@ -33,6 +33,13 @@ LogOpener::Options opener_options(const ReplicaManagerOptions& options) {
   return {.node_id = options.node_id, .max_decompressed_batch_bytes = options.max_decompressed_batch_bytes};
 }
 
+SetAside::Options set_aside_options(const ReplicaManagerOptions& options, bool sweeps_directories) {
+  SetAside::Options result{options.set_aside_retention, {}};
+  if (sweeps_directories)
+    for (const LogDirs::Directory& directory : options.directories) result.swept_directories.push_back(directory.path);
+  return result;
+}
+
 // Returns an empty path while the log's directory is not chosen.
 std::string_view path_of(const HostedPartition& hosted) {
   if (hosted.partition != nullptr) return hosted.partition->identity().path;
@@ -47,6 +54,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
       : reactor(deps.cores.reactor(deps.self)),
         logger(deps.logger),
         options(std::move(with_options)),
+        sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
         cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}) {
     store.producer_expiration_ms = options.producer_expiration_ms;
@@ -95,6 +103,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   io::Reactor& reactor;
   Logger logger;
   const ReplicaManagerOptions options;
+  const bool sweeps_directories;
   LogDirsProxy log_dirs;
   LogDirHealth health{options.directories, logger};
   PartitionCounters partition_counters;
@@ -114,7 +123,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
   ReadProcessor reads{reactor, partitions, deadlines, followers, lease};
   QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
-  LogTruncator truncator{reactor, logger, partitions, log_dirs};
+  SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
+  LogTruncator truncator{reactor, logger, partitions, log_dirs, set_aside};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
   LogFlusher flusher{reactor, partitions, store.written};
@@ -294,7 +304,9 @@ ReplicaManagerCounters ReplicaManager::counters() const {
           .reads_parked = impl_->reads.reads_parked(),
           .timeouts = impl_->appends.timeouts(),
           .producers_expired = impl_->producer_expiry.producers_expired(),
-          .compactions = impl_->cleaner.compactions()};
+          .compactions = impl_->cleaner.compactions(),
+          .set_asides = impl_->set_aside.counters().truncations,
+          .set_aside_failures = impl_->set_aside.counters().failures};
 }
 
 Partition* ReplicaManager::find(const TopicPartition& partition) {

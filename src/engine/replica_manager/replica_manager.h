@@ -41,6 +41,7 @@ struct ReplicaManagerOptions {
   Duration retention_check_interval = Duration::from_ms(300'000);  // log.retention.check.interval.ms
   Duration lag_max = Duration::from_ms(30'000);                    // replica.lag.time.max.ms
   Duration follower_silence_max = Duration::from_ms(500);          // highwater.follower.silence.max.ms
+  Duration set_aside_retention = Duration::from_seconds(604'800);  // highwater.set.aside.retention.ms
 };
 
 class CleanerSlots;
@@ -54,6 +55,8 @@ struct ReplicaManagerCounters {
   std::uint64_t timeouts = 0;
   std::uint64_t producers_expired = 0;
   std::uint64_t compactions = 0;  // completed passes
+  std::uint64_t set_asides = 0;
+  std::uint64_t set_aside_failures = 0;
 };
 
 // Observes leadership changes on one core. Coordinators use it for the partitions of internal topics.

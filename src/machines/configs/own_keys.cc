@@ -73,6 +73,9 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.scrub.interval.ms", int32, "86400000", "100..", medium, read_only, built,
      "Least time between the starts of two passes of the scrubber. The first starts after log.initial.task.delay.ms, "
      "or after this time if it is shorter."},
+    {"highwater.set.aside.retention.ms", int64, "604800000", "0..3153600000000", medium, read_only, built,
+     "How long a follower keeps the committed records that it was told to drop, in a file in its log directory. 0 "
+     "drops them at once."},
     {"highwater.tail.bytes", int64, "33554432", "4096..", medium, read_only, built,
      "Memory per core for the newest bytes of its logs, from which readers at the end are served."},
     {"log.durability", string, "fsync", "fsync|page-cache", high, cluster_wide, built,

@@ -96,7 +96,8 @@ ErrorCode Controller::propose_isr(const Leadership& leadership, const Proposal& 
   shift.recovery = static_cast<LeaderRecovery>(proposal.leader_recovery_state);
 
   auto change = change_partition({leadership.topic.id, proposal.partition_index}, partition,
-                                 rules_for(leadership.topic, partition), Electorate{*image_, no_node, no_node}, shift);
+                                 rules_for(leadership.topic, proposal.partition_index, partition),
+                                 Electorate{*image_, no_node, no_node}, shift);
   if (!change.has_value()) return ErrorCode::none;
   HW_CHECK(metadata::merge(std::get<messages::PartitionChangeRecord>(change->value), partition).has_value());
   records.push_back(std::move(*change));

@@ -104,7 +104,7 @@ std::optional<Refusal> Controller::reassign(const metadata::TopicImage& topic,
   }
   const TopicPartition where{topic.id, target.partition_index};
   metadata::PartitionImage& partition = moves.moved.try_emplace(where, *present).first->second;
-  PartitionRules rules = rules_for(topic, partition);
+  PartitionRules rules = rules_for(topic, target.partition_index, partition);
   const Shift shift = target.replicas.has_value()
                           ? move(*image_, partition, *target.replicas, factor_change == FactorChange::allowed)
                           : cancel(topic.name, target.partition_index, partition, rules.election);

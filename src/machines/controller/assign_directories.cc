@@ -25,9 +25,16 @@ ErrorCode Controller::assign_directory(NodeId broker, const TopicPartition& wher
   if (std::ranges::find(partition->replicas, broker) == partition->replicas.end())
     return ErrorCode::not_leader_or_follower;
   PartitionShift shift{.target_isr = partition->isr, .directory = PartitionShift::Directory{broker, directory}};
-  PartitionRules rules = rules_for(*topic, *partition);
+  PartitionRules rules = rules_for(*topic, where.index, *partition);
   if (partition->leader != no_node) rules.election = ElectionRule::clean;
-  auto change = change_partition(where, *partition, rules, Electorate{*image_, no_node, no_node}, shift);
+  Electorate electorate{*image_, no_node, no_node};
+  if (rules.compares_logs && directory == metadata::lost_directory) {
+    // In Kafka the replica stays eligible, and the partition waits for it even if another one has all records.
+    std::erase(shift.target_isr, broker);
+    shift.lost_uncleanly = electorate.excluded = broker;
+    shift.reports_loss = true;
+  }
+  auto change = change_partition(where, *partition, rules, electorate, shift);
   if (change.has_value()) records.push_back(std::move(*change));
   return ErrorCode::none;
 }
@@ -42,6 +49,7 @@ Decision<Response> Controller::assign_replicas_to_dirs(const Request& request) {
   if (decision.answer.error_code != 0) return decision;
   const std::vector<Uuid>& online = image_->find_broker(request.broker_id)->directories;
   PartitionSet lost;
+  PartitionSet removed;  // from the ISR, by assign_directory()
   for (const auto& asked_directory : request.directories) {
     const bool is_lost = !is_online(asked_directory.id, online);
     auto& directory = decision.answer.directories.emplace_back();
@@ -53,10 +61,14 @@ Decision<Response> Controller::assign_replicas_to_dirs(const Request& request) {
         const TopicPartition where{asked_topic.topic_id, asked.partition_index};
         const ErrorCode error = assign_directory(request.broker_id, where, asked_directory.id, decision.records);
         topic.partitions.push_back({asked.partition_index, api::wire_code(error)});
-        if (error == ErrorCode::none && is_lost) lost.insert(where);
+        if (error != ErrorCode::none || !is_lost) continue;
+        const bool is_removed = settings_.compares_logs && asked_directory.id == metadata::lost_directory &&
+                                image_->find_partition(where)->replicas.size() > 1;
+        (is_removed ? removed : lost).insert(where);
       }
     }
   }
+  doubt_last_in_sync(request.broker_id, removed);
   shift_partitions(lost, Electorate{*image_, no_node, request.broker_id}, no_node, decision.records);
   // Kafka knows no limit here; its brokers tell 2,250 places at once.
   if (decision.records.size() > records_per_operation_max) {

@@ -18,6 +18,7 @@
 #include "machines/controller/heartbeats.h"
 #include "machines/controller/partition_change.h"
 #include "machines/controller/refusals.h"
+#include "machines/controller/unclean_recovery.h"
 #include "machines/metadata/image.h"
 #include "machines/metadata/records.h"
 #include "protocol/messages/fwd.h"
@@ -41,6 +42,8 @@ struct ControllerSettings {
   bool topic_deletion = true;                              // delete.topic.enable
   configs::TopicSettings topic_defaults;                   // of this node's configuration
   configs::ConfigMap broker_configs;                       // this node's configuration as text, for what answers show
+  // A driver calls recover_partitions(). Otherwise Kafka's rules elect the last known leader or the first live replica.
+  bool compares_logs = false;
 };
 
 // An atomic decision is one batch of the log; of the others a prefix alone does no harm.
@@ -127,6 +130,11 @@ class Controller {
   // Two of the things that tick() does in their time.
   metadata::Records balance_leaders() const;
   metadata::Records rescue_partitions() const;
+  // Elects the longest logs of partitions without a sound eligible replica. Call with the reports for the queries of
+  // earlier steps, and while recovery().is_due().
+  RecoveryStep recover_partitions(const std::vector<LogReport>& reports, Instant now);
+  bool recovery_is_long() const;
+  const UncleanRecovery& recovery() const { return recovery_; }
 
   const metadata::MetadataImage& image() const { return *image_; }
   const ControllerSettings& settings() const { return settings_; }
@@ -140,10 +148,12 @@ class Controller {
   enum class FactorChange : std::uint8_t { allowed, refused };
 
   // Partition changes, in controller_partitions.cc.
-  PartitionRules rules_for(const metadata::TopicImage& topic, const metadata::PartitionImage& partition) const;
+  PartitionRules rules_for(const metadata::TopicImage& topic, std::int32_t index,
+                           const metadata::PartitionImage& partition) const;
   void shift_partitions(const PartitionSet& partitions, const Electorate& electorate, NodeId lost_uncleanly,
                         metadata::Records& records) const;
   void take_from(NodeId broker, Departure departure, metadata::Records& records) const;
+  void doubt_last_in_sync(NodeId broker, const PartitionSet& partitions);
   void give_to(NodeId broker, metadata::Records& records) const;
   void fence(NodeId broker, metadata::Records& records) const;
 
@@ -213,6 +223,7 @@ class Controller {
   configs::ConfigMap broker_configs_;      // what holds for this node now
   configs::TopicSettings topic_defaults_;  // and so for topics without a configuration of their own
   ClusterIndex index_;
+  UncleanRecovery recovery_;
   BrokerHeartbeats heartbeats_;
   DelegationTokens tokens_;
   Instant next_balance_ = Instant::never();

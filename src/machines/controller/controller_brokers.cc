@@ -93,6 +93,8 @@ Controller::Controller(ControllerSettings settings)
 
 void Controller::activate(metadata::ImageHandle image, Instant now) {
   index_ = ClusterIndex(*image);
+  recovery_ = {};
+  if (settings_.compares_logs && !index_.leaderless().empty()) recovery_.examine_all();
   tokens_ = DelegationTokens(settings_.broker_configs, now);
   image_ = std::move(image);
   take_broker_configs();
@@ -109,6 +111,7 @@ void Controller::activate(metadata::ImageHandle image, Instant now) {
 
 void Controller::on_image(metadata::ImageHandle image, const metadata::MetadataDelta& delta) {
   index_.update(delta, *image);
+  if (settings_.compares_logs) recovery_.on_image(*image, delta);
   image_ = std::move(image);
   const auto of_broker = [](const metadata::ConfigResource& resource) {
     return resource.type == metadata::ResourceType::broker;
@@ -165,6 +168,7 @@ Decision<messages::BrokerRegistrationResponse> Controller::register_broker(
   } else {
     const bool clean = (existing != nullptr && existing->epoch == request.previous_broker_epoch) ||
                        HW_PLANTED("lost_cache_stays_eligible");
+    if (!clean) doubt_last_in_sync(request.broker_id, index_.in_isr(request.broker_id));
     take_from(request.broker_id, elr_enabled() && !clean ? Departure::unclean : Departure::fenced, decision.records);
     broker.epoch = moment.next_offset;
   }

@@ -40,11 +40,13 @@ std::int32_t small_number(std::string_view text) {
 
 bool Controller::elr_enabled() const { return image_->feature_level(metadata::elr_feature) > 0; }
 
-PartitionRules Controller::rules_for(const metadata::TopicImage& topic,
+PartitionRules Controller::rules_for(const metadata::TopicImage& topic, std::int32_t index,
                                      const metadata::PartitionImage& partition) const {
   PartitionRules rules;
   rules.metadata_version = image_->metadata_version();
   rules.elr_enabled = elr_enabled();
+  rules.compares_logs = settings_.compares_logs && partition.replicas.size() > 1;
+  rules.doubts_isr = rules.compares_logs && partition.leader == no_node && recovery_.doubts_isr({topic.id, index});
   rules.min_insync_replicas = settings_.topic_defaults.min_insync_replicas;
   if (const auto text = configured(*image_, {topic.name, settings_.node, "min.insync.replicas"})) {
     rules.min_insync_replicas = small_number(*text);
@@ -65,7 +67,7 @@ void Controller::shift_partitions(const PartitionSet& partitions, const Electora
     const metadata::PartitionImage& partition = *topic.find_partition(where.index);
     PartitionShift shift{partition.isr, lost_uncleanly};
     if (electorate.excluded != no_node) std::erase(shift.target_isr, electorate.excluded);
-    auto change = change_partition(where, partition, rules_for(topic, partition), electorate, shift);
+    auto change = change_partition(where, partition, rules_for(topic, where.index, partition), electorate, shift);
     if (change.has_value()) records.push_back(std::move(*change));
   }
 }
@@ -79,6 +81,14 @@ void Controller::take_from(NodeId broker, Departure departure, metadata::Records
   // It came back without what it may have acknowledged, so nothing of it counts any more, eligibility included.
   shift_partitions(index_.in_isr(broker), others, broker, records);
   shift_partitions(index_.in_elr(broker), others, broker, records);
+}
+
+void Controller::doubt_last_in_sync(NodeId broker, const PartitionSet& partitions) {
+  if (!settings_.compares_logs || elr_enabled()) return;
+  for (const TopicPartition& where : partitions) {
+    const metadata::PartitionImage& partition = *image_->find_partition(where);
+    if (partition.replicas.size() > 1 && partition.isr == std::vector{broker}) recovery_.doubt_isr(where);
+  }
 }
 
 void Controller::give_to(NodeId broker, metadata::Records& records) const {

@@ -47,11 +47,13 @@ std::optional<Refusal> Controller::elect_leader(const metadata::TopicImage& topi
   const bool preferred = rule == ElectionRule::preferred;
   const bool in_place = preferred ? partition->leader == partition->replicas.at(0) : partition->leader != no_node;
   if (in_place) return Refusal{ErrorCode::election_not_needed, not_needed};
-  PartitionRules rules = rules_for(topic, *partition);
+  PartitionRules rules = rules_for(topic, index, *partition);
   rules.election = rule;
   PartitionShift shift;
   shift.target_isr = partition->isr;
   auto change = change_partition({topic.id, index}, *partition, rules, Electorate{*image_, no_node, no_node}, shift);
+  if (!change.has_value() && !preferred && rules.compares_logs)
+    change = recovery_.elect_now({*image_, {topic.id, index}, *partition, rules});
   if (!change.has_value()) {
     return preferred ? Refusal{ErrorCode::preferred_leader_not_available, no_preferred_leader}
                      : Refusal{ErrorCode::eligible_leaders_not_available, no_eligible_leader};

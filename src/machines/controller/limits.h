@@ -16,6 +16,8 @@ inline constexpr std::size_t topic_name_length_max = 249;
 inline constexpr std::size_t answer_text_bytes_max = std::size_t{4} << 20;
 // Leaders that the controller elects by itself in one decision (Kafka: MAX_ELECTIONS_PER_IMBALANCE).
 inline constexpr std::size_t elections_per_round_max = 1'000;
+// Partitions without a leader that one step of the unclean recovery examines.
+inline constexpr std::size_t recoveries_per_round_max = 5'000;
 // Producer ids given to a broker at once.
 inline constexpr std::int32_t producer_id_block = 1'000;
 

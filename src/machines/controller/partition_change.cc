@@ -36,7 +36,7 @@ struct Change {
 
   bool accepts(NodeId node) const {
     // Other replicas would truncate to an empty leader's log, so that takes the operator's consent.
-    const bool may_be_empty = replicas.size() == 1 || rules.election == ElectionRule::unclean;
+    const bool may_be_empty = replicas.size() == 1 || (rules.election == ElectionRule::unclean && !rules.compares_logs);
     if (!may_be_empty || partition.leader != no_node || !moved.has_value() || moved->broker != node)
       return electorate.accepts(node, partition);
     // A broker with a new disk could not lead while its replica was recorded in the old directory. Now it can.
@@ -46,6 +46,7 @@ struct Change {
     return electorate.accepts(node, after);
   }
   bool may_lead(NodeId node) const {
+    if (rules.doubts_isr) return false;
     return (contains(isr, node) || (isr.empty() && contains(elr, node))) && accepts(node);
   }
 
@@ -83,11 +84,12 @@ struct Change {
     for (const NodeId node : replicas) {
       if (may_lead(node)) return {node, false};
     }
-    const bool nobody_eligible = rules.elr_enabled && elr.empty() && isr.empty();
+    const bool follows_kafka = !rules.compares_logs || HW_PLANTED("last_leader_is_elected");
+    const bool nobody_eligible = follows_kafka && rules.elr_enabled && elr.empty() && isr.empty();
     if (nobody_eligible && partition.last_known_elr.size() == 1 && accepts(partition.last_known_elr[0])) {
       return {partition.last_known_elr[0], true};
     }
-    if (rules.election == ElectionRule::unclean || HW_PLANTED("anybody_is_elected")) {
+    if ((follows_kafka && rules.election == ElectionRule::unclean) || HW_PLANTED("anybody_is_elected")) {
       for (const NodeId node : replicas) {
         if (accepts(node)) return {node, true};
       }
@@ -95,8 +97,8 @@ struct Change {
     return {};
   }
 
-  void try_election() {
-    const Elected elected = elect();
+  void try_election(NodeId longest_log) {
+    const Elected elected = longest_log == no_node ? elect() : Elected{longest_log, true};
     if (elected.leader == partition.leader) return;
     if (contains(elr, elected.leader)) {
       isr = {elected.leader};
@@ -139,6 +141,13 @@ struct Change {
     } else if (record.leader >= 0 && !partition.last_known_elr.empty()) {
       record.last_known_elr = std::vector<NodeId>{};
     }
+  }
+
+  // Apache's controller would elect it.
+  void forget_last_leader(NodeId lost) {
+    if (!contains(record.last_known_elr.value_or(partition.last_known_elr), lost)) return;
+    record.last_known_elr.reset();
+    if (!partition.last_known_elr.empty()) record.last_known_elr.emplace();
   }
 
   void write_assignment() {
@@ -213,11 +222,12 @@ std::optional<metadata::MetadataRecord> change_partition(const TopicPartition& w
   change.record.partition_id = where.index;
   change.complete_reassignment();
   change.choose_elr(shift.lost_uncleanly);
-  change.try_election();
+  change.try_election(shift.longest_log);
   change.renew_epoch_of_lost_replicas();
   change.write_elr();
   change.write_isr();
   change.write_last_leader();
+  if (shift.reports_loss) change.forget_last_leader(shift.lost_uncleanly);
   change.write_assignment();
   if (shift.recovery.has_value() && *shift.recovery != partition.leader_recovery) {
     change.record.leader_recovery_state = static_cast<std::int8_t>(*shift.recovery);

@@ -2,7 +2,8 @@
 // as one PartitionChangeRecord. A reassignment that can be completed is completed with it (see reassignment.h).
 // Election order: the leader as it is, the first replica of the ISR, of the ELR when the ISR is empty, the last known
 // leader when both are empty, with unclean election anyone alive; the preferred election asks the first replica before
-// the leader as it is. Kafka: PartitionChangeBuilder (KIP-966).
+// the leader as it is. With `compares_logs`, unclean_recovery.h takes the place of the last two.
+// Kafka: PartitionChangeBuilder (KIP-966).
 #pragma once
 
 #include <optional>
@@ -21,6 +22,8 @@ struct PartitionRules {
   std::int32_t min_insync_replicas = 1;  // already bounded by the number of replicas
   ElectionRule election = ElectionRule::clean;
   bool elr_enabled = false;
+  bool compares_logs = false;
+  bool doubts_isr = false;  // its last member may have lost records
 };
 
 // Whether a broker with these online directories, in ascending order, holds what lies in `directory`.
@@ -52,6 +55,8 @@ struct PartitionShift {
   std::optional<Directory> directory;
   // What the leader says of its recovery from an unclean election; absent: as it is.
   std::optional<metadata::LeaderRecovery> recovery;
+  NodeId longest_log = no_node;  // leads, by an unclean election
+  bool reports_loss = false;     // `lost_uncleanly` is not even the last known leader any more
 };
 
 // Nothing when nothing changes.

@@ -44,7 +44,7 @@ inline BootstrapSource bootstrap(std::int16_t elr) {
 
 // The controller of node 1 with what it has decided so far applied at once.
 struct World {
-  explicit World(std::int16_t elr = 1) : controller(settings()) {
+  explicit World(std::int16_t elr = 1, const ControllerSettings& with = settings()) : controller(with) {
     auto activation = activation_records(loader, bootstrap(elr), 1);
     REQUIRE(activation.has_value());
     apply(activation->records);

@@ -29,7 +29,8 @@ std::optional<metadata::Records> Controller::fence_silent(NodeId broker, BrokerE
     const metadata::TopicImage& topic = *image_->find_topic(where.topic_id);
     const metadata::PartitionImage& partition = *topic.find_partition(where.index);
     const bool is_last_in_sync = partition.isr.size() == 1 && partition.replicas.size() > 1;
-    if (is_last_in_sync && rules_for(topic, partition).election == ElectionRule::unclean) return std::nullopt;
+    if (is_last_in_sync && rules_for(topic, where.index, partition).election == ElectionRule::unclean)
+      return std::nullopt;
   }
   heartbeats_.end_session(broker);
   heartbeats_.note(broker, BrokerHeartbeats::Fencing::fenced, no_offset);
@@ -95,10 +96,27 @@ metadata::Records Controller::rescue_partitions() const {
   for (const TopicPartition& where : index_.leaderless()) {
     if (records.size() == elections_per_round_max) break;
     const metadata::TopicImage& topic = *image_->find_topic(where.topic_id);
-    if (rules_for(topic, *topic.find_partition(where.index)).election != ElectionRule::unclean) continue;
+    const PartitionRules rules = rules_for(topic, where.index, *topic.find_partition(where.index));
+    if (rules.election != ElectionRule::unclean || rules.compares_logs) continue;
     elect_leader(topic, where.index, ElectionRule::unclean, records);
   }
   return records;
+}
+
+bool Controller::recovery_is_long() const { return index_.leaderless().size() > few_partitions; }
+
+RecoveryStep Controller::recover_partitions(const std::vector<LogReport>& reports, Instant now) {
+  for (const LogReport& report : reports) recovery_.on_report(report, now);
+  RecoveryStep step;
+  for (std::size_t i = 0; i < recoveries_per_round_max; ++i) {
+    const auto where = recovery_.take_due(index_.leaderless());
+    if (!where.has_value()) break;
+    const metadata::TopicImage& topic = *image_->find_topic(where->topic_id);
+    const metadata::PartitionImage& partition = *topic.find_partition(where->index);
+    const PartitionRules rules = rules_for(topic, where->index, partition);
+    recovery_.examine({*image_, *where, partition, rules}, step);
+  }
+  return step;
 }
 
 }  // namespace highwater::controller

@@ -130,6 +130,10 @@ void write_logs(const Snapshot& node, Report& out) {
   }
   out.counter("highwater_disk_handovers_total", "Replicas that left an in-sync set because their disk was unwritable.")
       .add(node.disk_handovers);
+  out.counter("highwater_log_set_asides_total", "Times that committed records which the leader lacks were set aside.")
+      .add(node.set_asides);
+  out.counter("highwater_log_set_aside_failures_total", "Attempts to set such records aside that failed.")
+      .add(node.set_aside_failures);
   out.histogram("highwater_log_fsync_duration_seconds", "Time to sync a segment of a partition.")
       .add(node.sync_latency);
 }

@@ -75,6 +75,8 @@ struct Snapshot {
   std::deque<ReplicaSample> replicas;  // a vector would be reallocated on a core
   std::size_t offline_replicas = 0;
   Offset follower_lag_max = 0;
+  std::uint64_t set_asides = 0;
+  std::uint64_t set_aside_failures = 0;
   metrics::Histogram sync_latency;
   std::vector<engine::RepairCounters> repair;  // by core
   std::vector<std::string> online_directories;

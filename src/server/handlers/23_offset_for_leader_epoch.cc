@@ -2,6 +2,7 @@
 // (KIP-320). v3 replica id · v4 flexible
 #include "engine/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
+#include "protocol/api/replica_id.h"
 #include "protocol/messages/offset_for_leader_epoch_request.h"
 #include "protocol/messages/offset_for_leader_epoch_response.h"
 #include "server/handlers/handlers.h"
@@ -33,7 +34,10 @@ io::Task<OffsetForLeaderEpochResponse> offset_for_leader_epoch(const OffsetForLe
       } else if (image == nullptr || image->find_partition(asked.partition) == nullptr) {
         end.error_code = api::wire_code(ErrorCode::unknown_topic_or_partition);
       } else {
-        queries.push_back({{image->id, asked.partition}, asked.current_leader_epoch, asked.leader_epoch});
+        queries.push_back({{image->id, asked.partition},
+                           asked.current_leader_epoch,
+                           asked.leader_epoch,
+                           request.replica_id == api::recovery_replica_id});
         indexes.emplace_back(response.topics.size(), topic.partitions.size());
       }
       topic.partitions.push_back(end);

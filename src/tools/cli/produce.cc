@@ -8,10 +8,12 @@
 #include "tools/cli/cli.h"
 #include "tools/cli/progress.h"
 #include "tools/cli/record_codec.h"
+#include "tools/cli/segment_messages.h"
 #include "tools/cli/target.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
 #include "tools/frame/shown.h"
+#include "tools/stored/mapped_file.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/outbox.h"
 #include "tools/traffic/standard_input.h"
@@ -26,6 +28,9 @@ constexpr std::array rules = {
                  "Each line is JSON: encode it by the schema of the subject TOPIC-value, and keys by TOPIC-key."},
     ArgumentRule{"--schema-version", "", Takes::integer, Need::none, "The version of the value's schema (the latest)."},
     ArgumentRule{"--message", "", Takes::text, Need::none, "The value's Protobuf message (the first)."},
+    ArgumentRule{"--segment", "", Takes::text, Need::none,
+                 "Write the committed records of this segment or set-aside file instead."},
+    ArgumentRule{"--partition", "", Takes::integer, Need::none, "The partition for all records (chosen by key)."},
     registry_rule,
     server_rule,
     config_rule,
@@ -48,10 +53,17 @@ class Writer final : private Outbox::Listener {
         outbox_(session, std::move(topic), settings, *this) {}
 
   // With a transactional.id the whole input is one transaction.
-  io::Task<bool> run() {
+  // `segment` replaces the standard input unless it is null.
+  io::Task<bool> run(SegmentMessages* segment, std::int32_t partition) {
     const Outcome<void> begun = co_await outbox_.need_transaction();
     if (!begun) refusal_ = begun.error();
-    for (bool ended = false; !ended && !refusal_;) {
+    while (segment != nullptr && !refusal_) {
+      std::optional<client::Message> message = segment->next();
+      if (!message) break;
+      co_await outbox_.send(std::move(*message), partition);
+      progress_.tell(written_);
+    }
+    for (bool ended = segment != nullptr; !ended && !refusal_;) {
       const std::string chunk = co_await input_.next();
       ended = chunk.empty();
       if (ended) lines_.end();
@@ -59,7 +71,7 @@ class Writer final : private Outbox::Listener {
       std::string line;
       while (!refusal_ && lines_.next(line)) {
         std::optional<client::Message> message = codec_ == nullptr ? message_of(line) : encode(line);
-        if (message) co_await outbox_.send(std::move(*message));
+        if (message) co_await outbox_.send(std::move(*message), partition);
       }
       progress_.tell(written_);
       if (lines_.waiting() > line_bytes_max) refusal_ = terse("A line is longer than 256 MiB.").error();
@@ -163,7 +175,18 @@ Outcome<void> find_topic(Session& session, const std::string& topic) {
   return reach_leaders(session, topic);
 }
 
-Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
+Outcome<std::int32_t> partition_of(const Arguments& arguments, Session& session, const std::string& topic) {
+  const std::optional<std::int32_t> partition = arguments.integer("--partition");
+  if (!partition) return client::any_partition;
+  const Outcome<Catalog> catalog = ask_catalog(session, {topic});
+  if (!catalog) return std::unexpected(catalog.error());
+  const auto facts = catalog->topics.find(topic);
+  if (facts == catalog->topics.end() || !facts->second.leaders.contains(*partition))
+    return terse(fmt::format("Topic '{}' has no partition {}", shown(topic), *partition));
+  return *partition;
+}
+
+Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessages* segment) {
   if (arguments.text("--keys") == "")
     return terse("--keys/-k is empty: it takes the text between key and value, such as ':'");
   const auto codec = codec_for(arguments, open_codec);
@@ -176,11 +199,14 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
   if (api::is_internal_topic(topic))
     return terse(fmt::format("'{}' is a topic of Kafka itself: only brokers write there", topic));
   if (const Outcome<void> found = find_topic(*target->session, topic); !found) return std::unexpected(found.error());
-  if (isatty(STDIN_FILENO) == 1) complain("Each line becomes a record of '{}'; ^D ends.\n", shown(topic));
+  const Outcome<std::int32_t> partition = partition_of(arguments, *target->session, topic);
+  if (!partition) return std::unexpected(partition.error());
+  if (segment == nullptr && isatty(STDIN_FILENO) == 1)
+    complain("Each line becomes a record of '{}'; ^D ends.\n", shown(topic));
   Session& session = *target->session;
   Interruption interruption(session.reactor());
   Writer writer(session, topic, arguments.text("--keys"), *settings, codec->get());
-  const bool done = session.wait_unless_stopped(writer.run()).has_value();
+  const bool done = session.wait_unless_stopped(writer.run(segment, *partition)).has_value();
   if (!done) session.wait(writer.finish());
   complain("{} record{} written to '{}'\n", writer.written(), writer.written() == 1 ? "" : "s", shown(topic));
   if (writer.refusal()) tell_person(*writer.refusal());
@@ -191,6 +217,18 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
   _exit(status);
 }
 
+Outcome<int> work_from_segment(const Arguments& arguments, const std::string& path) {
+  if (arguments.has("--keys") || arguments.has("--schema"))
+    return terse("--segment writes records as they are: leave out --keys and --schema");
+  const Outcome<MappedFile> file = MappedFile::open(path);
+  if (!file) return terse(fmt::format("Cannot read '{}'", shown(path)));
+  Outcome<SegmentMessages> segment = SegmentMessages::open(file->bytes());
+  if (!segment) return terse(fmt::format("{} of '{}'; nothing was written", segment.error().text, shown(path)));
+  if (segment->uncommitted() > 0)
+    complain("Skipping {} records of transactions without a commit marker in this file.\n", segment->uncommitted());
+  return work(arguments, nullptr, &*segment);
+}
+
 }  // namespace
 
 int run_produce(std::span<const std::string> words) { return run_produce_with(words, nullptr); }
@@ -199,7 +237,8 @@ int run_produce_with(std::span<const std::string> words, OpenCodec open_codec) {
   const auto arguments = Arguments::read(program, words);
   if (!arguments) return tell_person(program, arguments.error());
   if (arguments->has("--schema") && open_codec == nullptr) return node::exec_services("produce", words);
-  const Outcome<int> status = work(*arguments, open_codec);
+  const std::optional<std::string> segment = arguments->text("--segment");
+  const Outcome<int> status = segment ? work_from_segment(*arguments, *segment) : work(*arguments, open_codec, nullptr);
   return status ? *status : tell_person(status.error());
 }
 

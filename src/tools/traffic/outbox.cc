@@ -61,7 +61,7 @@ io::Task<Outcome<void>> Outbox::find_topic() {
       fmt::format("Topic {} not present in metadata after {} ms.", topic_, producer_.options().block_max.ms()));
 }
 
-io::Task<void> Outbox::send(client::Message message) {
+io::Task<void> Outbox::send(client::Message message, std::int32_t partition) {
   const std::size_t bytes = client::serialized_size(message);
   tell_ready();
   while (!waiting_.empty() && (waiting_.size() >= waiting_max || !producer_.has_memory(bytes))) co_await tell_oldest();
@@ -77,7 +77,7 @@ io::Task<void> Outbox::send(client::Message message) {
     co_return;
   }
   message.topic = topic_;
-  message.partition = client::any_partition;
+  message.partition = partition;
   if (message.timestamp == 0) message.timestamp = cluster_->reactor().wall_now().ms;
   io::Future<client::DeliveryReport> report = producer_.send(message);
   // A refused message is reported at once, as in Java.

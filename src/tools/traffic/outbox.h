@@ -35,8 +35,8 @@ class Outbox {
 
   Outbox(Session& session, std::string topic, const ProducerSettings& settings, Listener& listener);
 
-  // Waits for the topic and for memory. The producer chooses the partition.
-  io::Task<void> send(client::Message message);
+  // Waits for the topic and for memory. By default the producer chooses the partition.
+  io::Task<void> send(client::Message message, std::int32_t partition = client::any_partition);
   // Until every message had its end told.
   io::Task<void> drain();
   std::size_t waiting() const { return waiting_.size(); }

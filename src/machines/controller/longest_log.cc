@@ -1,0 +1,149 @@
+#include "machines/controller/longest_log.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace highwater::controller {
+
+namespace {
+
+using Kind = Choice::Kind;
+using Rank = Candidate::Rank;
+using State = Candidate::State;
+
+bool is_sound(const Candidate& replica) { return !replica.is_lost && replica.state != State::without_log; }
+bool is_online(const Candidate& replica) { return replica.state != State::away && replica.state != State::without_log; }
+bool has_answered(const Candidate& replica) { return replica.state == State::answered; }
+
+// By rank, by the last record, then in the order of the assignment.
+bool goes_before(const Candidate* one, const Candidate* other) {
+  const auto key = [](const Candidate& replica) {
+    const EpochEnd last = has_answered(replica) ? *replica.end_of(last_epoch) : EpochEnd{};
+    return std::tuple(replica.rank, last.epoch, last.end);
+  };
+  return key(*one) != key(*other) ? key(*one) > key(*other) : one < other;
+}
+
+class Chooser {
+ public:
+  Chooser(std::span<const Candidate> replicas, std::int32_t min_insync_replicas, UncleanElection unclean)
+      : replicas_(replicas), min_insync_replicas_(min_insync_replicas), unclean_(unclean) {
+    for (const Candidate& replica : replicas)
+      if (is_online(replica)) (replica.is_lost ? lost_ : sound_).push_back(&replica);
+    std::ranges::sort(sound_, goes_before);
+    std::ranges::sort(lost_, goes_before);
+  }
+
+  Choice choose() {
+    if (const Candidate* last = last_to_leave_isr(); last != nullptr && last->state == State::cannot_tell)
+      return {Kind::elect, last->node};
+    const bool accepts_loss = unclean_ != UncleanElection::disabled;
+    if (std::vector<NodeId> away = awaited(); !accepts_loss && !away.empty()) return {Kind::wait, no_node, away};
+    std::vector<NodeId> unanswered = nodes([](const Candidate& one) { return one.state == State::unanswered; });
+    if (unclean_ != UncleanElection::requested && !unanswered.empty()) return {Kind::ask, no_node, unanswered};
+
+    const Candidate* best = longest(nullptr, sound_);
+    // Every committed record is on min.insync.replicas replicas. Otherwise the operator decides which loss to accept.
+    const bool may_be_only_on_lost =
+        std::ranges::count_if(replicas_, [](const Candidate& one) { return !is_sound(one); }) >= min_insync_replicas_;
+    if (!accepts_loss && may_be_only_on_lost) best = longest(best, lost_);
+    if (!missing_.nodes.empty()) return missing_;
+    if (accepts_loss) return choose_any(best);
+    if (best != nullptr && !best->is_lost && !lacks_committed(*best) &&
+        (is_any_ranked_answer() || std::ranges::all_of(sound_, answered)))
+      return {Kind::elect, best->node};
+    return {Kind::no_sound_log, no_node,
+            nodes([](const Candidate& one) { return !is_sound(one) || one.state == State::cannot_tell; })};
+  }
+
+ private:
+  static bool answered(const Candidate* replica) { return has_answered(*replica); }
+
+  template <class Predicate>
+  std::vector<NodeId> nodes(Predicate matches) const {
+    std::vector<NodeId> found;
+    for (const Candidate& replica : replicas_)
+      if (matches(replica)) found.push_back(replica.node);
+    return found;
+  }
+
+  // Kafka's choice, if that is the last leader.
+  const Candidate* last_to_leave_isr() const {
+    const Candidate* last = nullptr;
+    for (const Candidate& replica : replicas_)
+      if (is_sound(replica) && replica.rank > (last == nullptr ? Rank::other : last->rank)) last = &replica;
+    return last;
+  }
+
+  bool lacks_committed(const Candidate& replica) const {
+    const Offset end = replica.end_of(last_epoch)->end;
+    return std::ranges::any_of(replicas_, [end](const Candidate& one) { return one.committed_end > end; });
+  }
+
+  bool is_any_ranked_answer() const {
+    return std::ranges::any_of(sound_, [](const Candidate* one) { return one->rank != Rank::other && answered(one); });
+  }
+
+  // The last two members of the ISR hold every committed record that more than one member had.
+  std::vector<NodeId> awaited() const {
+    const auto is_ranked = [](const Candidate& one) { return one.rank != Rank::other; };
+    const bool ranked_suffice = std::ranges::count_if(replicas_, is_ranked) >= 2 && last_to_leave_isr() != nullptr;
+    return nodes([&](const Candidate& one) {
+      return one.state == State::away && !one.is_lost && (is_ranked(one) || !ranked_suffice);
+    });
+  }
+
+  const Candidate* longest(const Candidate* best, const std::vector<const Candidate*>& others) {
+    for (const Candidate* other : others)
+      if (answered(other) && (best == nullptr || is_longer(*other, *best))) best = other;
+    return best;
+  }
+
+  // A later epoch alone does not make a log longer: a leader can commit records of earlier epochs without writing one
+  // of its own, while a former leader keeps uncommitted records in their place (figure 8 of the Raft paper).
+  bool is_longer(const Candidate& replica, const Candidate& best) {
+    const EpochEnd ours = *replica.end_of(last_epoch);
+    const EpochEnd theirs = *best.end_of(last_epoch);
+    if (ours.epoch == theirs.epoch || ours.epoch == no_epoch || theirs.epoch == no_epoch) return ours.end > theirs.end;
+    if (ours.epoch < theirs.epoch) return false;
+    const auto without_later_epoch = std::ranges::count_if(replicas_, [&](const Candidate& one) {
+      return !has_answered(one) || one.end_of(last_epoch)->epoch <= theirs.epoch;
+    });
+    // Too few to have committed anything that the logs with later epochs lack.
+    if (without_later_epoch < min_insync_replicas_) return true;
+    if (const EpochEnd* shared = replica.end_of(theirs.epoch))
+      return shared->epoch == theirs.epoch && shared->end >= theirs.end;
+    if (unclean_ == UncleanElection::requested) return ours.end > theirs.end;
+    if (missing_.nodes.empty()) missing_ = {Kind::ask, no_node, {replica.node}, theirs.epoch};
+    return false;
+  }
+
+  Choice choose_any(const Candidate* best) const {
+    if (best == nullptr && !sound_.empty()) best = sound_.front();
+    if (best != nullptr) return {Kind::elect, best->node};
+    std::vector<NodeId> away = nodes([](const Candidate& one) { return one.state == State::away && !one.is_lost; });
+    if (!away.empty()) return {Kind::wait, no_node, away};
+    return {Kind::no_sound_log, no_node, nodes([](const Candidate&) { return true; })};
+  }
+
+  std::span<const Candidate> replicas_;
+  std::int32_t min_insync_replicas_;
+  UncleanElection unclean_;
+  std::vector<const Candidate*> sound_;  // online
+  std::vector<const Candidate*> lost_;   // online
+  Choice missing_;                       // the first answer that a comparison lacked
+};
+
+}  // namespace
+
+const EpochEnd* Candidate::end_of(Epoch requested) const {
+  const auto found = std::ranges::find(ends, requested, &std::pair<Epoch, EpochEnd>::first);
+  return found == ends.end() ? nullptr : &found->second;
+}
+
+Choice choose_longest_log(std::span<const Candidate> replicas, std::int32_t min_insync_replicas,
+                          UncleanElection unclean) {
+  return Chooser(replicas, min_insync_replicas, unclean).choose();
+}
+
+}  // namespace highwater::controller

@@ -1,0 +1,95 @@
+"""Elections without a sound eligible replica, and the records that a follower sets aside after an unclean one."""
+
+import glob
+import os
+import re
+import shutil
+import unittest
+from pathlib import Path
+
+from doc_runner import DocTest
+from harness import BINARY
+
+import damage
+from clusters import CONTROLLER, Cluster, placement_of
+from damage import log_bytes, wait_in_sync
+from kafka_wire import record_batch
+from monitoring import Scrape
+from servers import free_port
+from waiting import PATIENCE, until
+
+DOCS = Path(__file__).parents[2] / "docs"
+
+
+def commands_of(page, pattern):
+    return re.search(pattern, (DOCS / page).read_text(encoding="utf-8"))[1]
+
+
+class LongestLogTest(DocTest):
+    def start(self, *brokers):
+        self.cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys(brokers, "highwater"), {"highwater.cores": "1"}))
+        self.nodes = self.cluster.nodes
+        self.cluster.create_topic("orders", [list(brokers)])
+
+    def controller_logs(self, words):
+        until(PATIENCE, f"the controller logging '{words}'", lambda: words in self.nodes[CONTROLLER].process.output)
+
+    def test_an_old_copy_of_the_last_leader_does_not_lead_after_all_have_crashed(self):
+        self.start(1, 2, 3)
+        damage.write(self.cluster, "orders", 0, [record_batch([b"early"])] * 5)
+        backup = os.path.join(self.folder, "backup")
+        shutil.copytree(f"{self.nodes[1].data}/orders-0", backup)
+        damage.write(self.cluster, "orders", 0, [record_batch([b"late"])] * 5)
+        written = log_bytes(self.nodes[1], "orders-0")
+        for number in (3, 2):
+            self.nodes[number].kill()
+            until(PATIENCE, f"broker {number} out of sync", lambda number=number: number not in placement_of(self.cluster, "orders").in_sync)
+        self.nodes[1].kill()
+        # Nothing on broker 1 tells that it had more.
+        shutil.rmtree(f"{self.nodes[1].data}/orders-0")
+        shutil.copytree(backup, f"{self.nodes[1].data}/orders-0")
+        for checkpoint in glob.glob(f"{self.nodes[1].data}/*-offset-checkpoint"):
+            Path(checkpoint).write_text("0\n0\n", encoding="utf-8")
+
+        self.nodes[1].start()
+        until(PATIENCE, "an election or a wait", lambda: placement_of(self.cluster, "orders").leader == 1
+              or "No leader for orders-0: waiting for brokers 2," in self.nodes[CONTROLLER].process.output)
+        self.assertEqual(placement_of(self.cluster, "orders").leader, -1)
+        self.nodes[2].start()
+        self.controller_logs("Elected broker 2 for orders-0")
+        self.nodes[3].start()
+        wait_in_sync(self.cluster, "orders")
+        for node in self.cluster.brokers():
+            until(PATIENCE, f"all records on broker {node.number}", lambda node=node: log_bytes(node, "orders-0") == written)
+
+    def test_records_that_an_unclean_election_drops_come_back_as_documented(self):
+        self.start(1, 2)
+        damage.write(self.cluster, "orders", 0, [record_batch([b"on both"])])
+        self.nodes[2].stop()
+        until(PATIENCE, "broker 1 alone in sync", lambda: placement_of(self.cluster, "orders").in_sync == [1])
+        self.shell(f"printf 'a:1\\nb:2\\n' | highwater produce orders -k : -b {self.nodes[1].bootstrap}")
+        read = f"highwater consume orders -e -o json -b {self.nodes[1].bootstrap}"
+        before = self.shell(read)
+        self.nodes[1].stop()
+        self.nodes[2].start()
+        self.controller_logs("No leader for orders-0: waiting for one of the eligible brokers 1")
+        until(PATIENCE, "broker 2 serving", lambda: "Kafka Server started" in self.nodes[2].process.output)
+        self.shell(commands_of("operations.md", "`(kafka-leader-election .* unclean .*)`").replace("localhost:9092", self.nodes[2].bootstrap))
+
+        port = free_port()
+        with open(self.nodes[1].config, "a", encoding="utf-8") as file:
+            file.write(f"highwater.http.listeners=http://127.0.0.1:{port}\n")
+        self.nodes[1].start()
+        until(PATIENCE, "broker 1 in sync", lambda: sorted(placement_of(self.cluster, "orders", not_through=1).in_sync) == [1, 2])
+        self.assertRegex(self.nodes[1].process.output, "ERROR .*The leader lacks offsets 1 to 2 of orders-0")
+        until(PATIENCE, "the metric", lambda: Scrape(port).sum("highwater_log_set_asides_total") == 1)
+        self.assertNotEqual(self.shell(read), before)
+
+        self.assertIn("has no partition 1", self.shell(f"highwater produce orders --partition 1 -b {self.nodes[1].bootstrap} </dev/null", 1))
+        script = commands_of("set-aside.md", r"(?s)```sh\n(.*?)```").replace("localhost:9092", self.nodes[1].bootstrap)
+        self.assertIn("key: b payload: 2", self.shell(f"cd {self.nodes[1].folder}\n{script}"))
+        self.assertEqual(self.shell(read), before)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
