@@ -10,7 +10,7 @@ import struct
 import tempfile
 import unittest
 
-from harness import BINARY
+from harness import BINARY, run
 
 import damage
 import group_client
@@ -287,6 +287,29 @@ class RepairTest(unittest.TestCase):
             wait_in_sync(self.cluster, topic)
             self.assert_equal_replicas(topic)
 
+    def test_a_sole_replica_reports_lost_batches_until_the_loss_is_accepted(self):
+        self.start(scrub=False, brokers=1, transaction_state_log_replication_factor="1", transaction_state_log_min_isr="1")
+        node = self.nodes[1]
+        damage.create(self.cluster, "events", [[1]])
+        producer = txn_client.Producer(self.coordinator(TRANSACTIONS, 1), "producer", False)
+        damage.write_transaction(self.cluster, producer, "events", [[(b"key", b"aborted")]], commits=False)
+        damage.write_transaction(self.cluster, producer, "events", [[(b"key", value)] for value in values(40)], commits=True)
+        node.stop()
+        stored = batches(node, "events-0")
+        flip([last_byte(stored[1])])
+        os.truncate(stored[15].path, 0)
+        lost = [batch.offset for batch in stored if batch.path == stored[15].path]
+        node.start()
+        with contextlib.closing(group_client.Speaker(node.port)) as speaker:
+            for offset in (0, lost[0]):
+                until(PATIENCE, "an error", lambda offset=offset: damage.fetch_committed(speaker, "events", offset)["ErrorCode"] == CORRUPT_MESSAGE)
+        self.assertIn(f"{stored[15].path} is damaged at byte 0 (batches are missing): 0 bytes, offsets {lost[0]} to {lost[-1]}", node.process.output)
+        node.stop()
+        accepted = run("accept-loss", "-c", node.config, "events-0")
+        self.assertEqual(accepted.returncode, 0, accepted)
+        node.start()
+        self.assertEqual(damage.read_committed(node, "events", 43), [value for offset, value in enumerate(values(40), 2) if offset not in lost])
+
     def test_logs_that_are_all_refused_repair_one_another(self):
         self.start(scrub=False)
         damage.create(self.cluster, "events", [[1, 2, 3]], {"internal.segment.bytes": "1000000"})
@@ -309,7 +332,7 @@ class RepairTest(unittest.TestCase):
         node = self.nodes[1]
         disk = FaultyDisk(node.folder)
         node.stop()
-        node.command = ["env", *(f"{key}={disk.environment[key]}" for key in ("LD_PRELOAD", "FAULTY_DISK", "ASAN_OPTIONS")), *node.command]
+        node.environment = disk.environment
         node.start()
         path = damage.segments(node, "events-0")[0]
         disk.fail_reads(path, 5000)

@@ -3,19 +3,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "engine/integrity/segment_scan.h"
 #include "engine/storage/file_names.h"
 #include "engine/storage/segment_scanner.h"
+#include "engine/storage/txn_index.h"
 #include "machines/log/limits.h"
 #include "protocol/records/batch_header.h"
+#include "protocol/records/control_records.h"
 
 namespace highwater::engine {
 
 namespace {
 
 constexpr std::size_t open_files_max = 4;
+constexpr std::size_t txn_index_bytes_max = std::size_t{256} << 20;
 
 Slice empty_batch(Offset first, Offset past) {
   std::vector<std::uint8_t> bytes(records::batch_header_size);
@@ -25,7 +29,7 @@ Slice empty_batch(Offset first, Offset past) {
   return Slice::copy_of(bytes);
 }
 
-class Acceptance {
+class Acceptance final : private ScanObserver {
  public:
   Acceptance(io::Reactor& reactor, DamagedLog log)
       : reactor_(reactor),
@@ -51,6 +55,31 @@ class Acceptance {
   }
 
  private:
+  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) override {
+    if (batch.scope == log::BatchScope::transactional) producer_epochs_[batch.producer_id] = batch.producer_epoch;
+  }
+
+  // An abort marker is written again from the transaction index. Without it, the producer's next commit would cover the
+  // aborted records.
+  std::vector<Slice> placeholders(const DamagedRange& range) const {
+    std::vector<Slice> batches;
+    Offset next = range.first;
+    for (const AbortedTxn& txn : aborted_.entries()) {
+      const auto epoch = producer_epochs_.find(txn.producer_id);
+      if (txn.last_offset < next || txn.last_offset >= range.past || epoch == producer_epochs_.end()) continue;
+      if (txn.last_offset > next) batches.push_back(empty_batch(next, txn.last_offset));
+      const records::BatchOptions marker{.base_offset = txn.last_offset,
+                                         .producer_id = txn.producer_id,
+                                         .producer_epoch = epoch->second,
+                                         .transactional = true};
+      batches.push_back(
+          Slice::copy_of(records::end_txn_batch(marker, records::ControlType::abort, 0, records::no_timestamp)));
+      next = txn.last_offset + 1;
+    }
+    if (range.past > next) batches.push_back(empty_batch(next, range.past));
+    return batches;
+  }
+
   std::string path_of(Offset base, std::string_view kind) const {
     return join_path(folder_, offset_file_name(base, kind));
   }
@@ -65,18 +94,18 @@ class Acceptance {
     BatchRules rules{.base = base, .is_compacted = is_compacted_};
     rules.limit = base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - base) + 1;
     if (next != no_offset) rules.limit = std::min(rules.limit, next);
+    if (next != no_offset && !is_compacted_) rules.gaps = Gaps::none;
     const ScanExtent extent{.end = *size};
-    ScanObserver unthrottled;
-    auto report = co_await scan_segment(reactor_, file, extent, rules, unthrottled);
+    auto report = co_await scan_segment(reactor_, file, extent, rules, *this);
     if (!report.has_value()) co_return std::unexpected(report.error());
     std::vector<DamagedRange>& damage = report->damage;
     const bool ends_in_damage = !damage.empty() && damage.back().end == *size;
     result_.end = ends_in_damage ? damage.back().first : report->next_offset;
     if (ends_in_damage && next == no_offset) damage.back().past = no_offset;
-    if (!ends_in_damage && next != no_offset && !is_compacted_ && report->next_offset < rules.limit)
-      damage.push_back({.begin = *size, .end = *size, .first = report->next_offset, .past = rules.limit});
     if (damage.empty()) co_return io::IoStatus{};
 
+    const auto index = co_await files_.read_file(path_of(base, suffix::txn_index), txn_index_bytes_max);
+    if (!index.has_value() || !aborted_.decode(index->view())) aborted_.clear();
     std::string fresh = file.path() + std::string(suffix::cleaned);
     auto done = co_await write_without(**use, *size, damage, fresh);
     const std::string kept_as = fmt::format("{}.{}.damaged", file.path(), reactor_.wall_now().ms);
@@ -93,10 +122,8 @@ class Acceptance {
     std::uint64_t position = 0;
     for (const DamagedRange& range : damage) {
       auto done = co_await copy(old, position, range.begin, **fresh);
-      if (done.has_value() && range.past > range.first) {
-        Slice batch = empty_batch(range.first, range.past);
-        done = co_await append(**fresh, std::move(batch));
-      }
+      for (const Slice& batch : placeholders(range))
+        if (done.has_value()) done = co_await append(**fresh, batch);
       if (!done.has_value()) co_return done;
       position = range.end;
     }
@@ -146,7 +173,9 @@ class Acceptance {
   OpenFiles files_;
   std::string folder_;
   bool is_compacted_;
-  std::uint64_t written_ = 0;  // to the new file
+  std::uint64_t written_ = 0;                           // to the new file
+  std::map<ProducerId, std::int16_t> producer_epochs_;  // the latest of each transactional producer
+  TxnIndex aborted_;                                    // of the current segment
   AcceptedLoss result_;
 };
 

@@ -147,7 +147,6 @@ class Repairer::Impl final : public DamageListener {
     }
     io::IoResult<SegmentTarget> target = std::unexpected(io::IoError::not_found);
     if (base == no_offset) {
-      hand_over(*hosted);
       target = co_await targets_.of_refused_log(*hosted);
     } else if (Segment* segment = SegmentAccess(hosted->partition->store()).find(base)) {
       target = targets_.of_open_log(*hosted, *segment);
