@@ -134,16 +134,22 @@ io::Task<Result<TimestampOffset, StoreError>> LogStore::count_largest(Segment& s
   const Offset limit = limit_of(segment);
   SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
   TimestampOffset largest{-1, segment.base};
-  for (Offset next = segment.base;;) {
+  Offset next = segment.base;
+  // An index that names a batch in or behind the damage was written before it.
+  const auto at_damage = [&]() -> Result<TimestampOffset, StoreError> {
+    if (segment.largest.offset >= next && segment.largest.timestamp > largest.timestamp) return segment.largest;
+    return std::unexpected(StoreError::unreadable);
+  };
+  for (;;) {
     const auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(StoreError::unreadable);
     if (!*more) {
       const bool lacks_end = segment.extent == Segment::Extent::unknown && next < limit && limit > start();
-      if (lacks_end || scanner.end() != records::ScanEnd::clean) co_return std::unexpected(StoreError::unreadable);
+      if (lacks_end || scanner.end() != records::ScanEnd::clean) co_return at_damage();
       co_return largest;
     }
     while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, next, limit)) co_return std::unexpected(StoreError::unreadable);
+      if (!is_sound_within(*batch, next, limit)) co_return at_damage();
       const log::BatchFacts facts = log::facts_of(*batch);
       next = facts.last_offset + 1;
       if (facts.max_timestamp <= largest.timestamp) continue;
