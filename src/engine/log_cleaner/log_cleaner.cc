@@ -186,6 +186,11 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
                    partition.identity().path, name, report.trouble);
       partitions_.report_suspect(partition.identity().id, no_offset);
       co_return;
+    case CompactionPass::End::unreadable:
+      skipped_.insert(partition.identity().id);
+      logger_.warn("Cleaning of log {} has ended and is tried again: {}", name, report.trouble);
+      partitions_.report_suspect(partition.identity().id, no_offset);
+      co_return;
     case CompactionPass::End::no_room:
       logger_.warn("Cleaning of log {} ended for want of space; it is tried again", name);
       co_return;

@@ -171,7 +171,7 @@ bool CompactionPass::failed(const std::string& what, IoError error) {
 // A block that cannot be read is damage, which is repaired.
 bool CompactionPass::read_failed(const Segment& segment, IoError error) {
   if (error != IoError::media || cuts_ != store_.cuts_ || !store_.ready()) return failed(segment.log.path(), error);
-  return stop(End::damaged, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
+  return stop(End::unreadable, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
 }
 
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
@@ -275,8 +275,9 @@ io::Task<bool> CompactionPass::check_transactions() {
     while (checked_end() <= base) {
       const auto checked = co_await indexes.check(checked_end(), reactor_.now() + check_step);
       if (checked.damaged_segment != no_offset)
-        co_return stop(End::damaged, fmt::format("{} is damaged, so the transactions at offset {} cannot be checked",
-                                                 offset_file_name(checked.damaged_segment, suffix::log), base));
+        co_return stop(End::unreadable,
+                       fmt::format("{} cannot be read, so the transactions at offset {} cannot be checked",
+                                   offset_file_name(checked.damaged_segment, suffix::log), base));
       const bool goes_on = co_await go_on(0);
       if (!goes_on) co_return false;
     }

@@ -32,15 +32,16 @@ class CompactionPass {
  public:
   enum class End : std::uint8_t {
     done,
-    cut_short,  // by the guide, or by a change of the log
-    no_room,    // on the disk, or for another open file
-    damaged,    // the log holds what no pass can get by
+    cut_short,   // by the guide, or by a change of the log
+    no_room,     // on the disk, or for another open file
+    damaged,     // the log holds what no pass can get by
+    unreadable,  // a read failed, which the next one need not
     fenced,
   };
   struct Report {
     End end = End::cut_short;
     Offset cleaned_to = 0;  // when done
-    std::string trouble;    // when damaged: the file, the place and what is wrong
+    std::string trouble;    // when damaged or unreadable: the file, the place and what is wrong
     std::uint64_t bytes_read = 0;
     std::uint64_t bytes_written = 0;
     std::uint64_t bytes_of_keys = 0;  // read for the keys

@@ -146,7 +146,7 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::read_segment(Scan& scan, const Segme
     const auto more = co_await scanner.load();
     const bool is_there = store_.segment_at(base)->base == base;
     if (!store_.ready() || store_.version() != scan.version || !is_there) co_return End::log_changed;
-    if (!more.has_value()) co_return End::damaged;
+    if (!more.has_value()) co_return more.error() == io::IoError::too_many_files ? End::log_changed : End::damaged;
     if (!*more) {
       if (scanner.end() != records::ScanEnd::clean || (next < limit && !may_end_early)) co_return End::damaged;
       scan.outcomes.cover(std::min(limit, distrusted_end()));
