@@ -15,7 +15,7 @@ from config_requests import SET, TOPIC, incremental_alter
 from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
 from waiting import PATIENCE, until
 
-NONE, OFFSET_OUT_OF_RANGE, STORAGE_ERROR = 0, 1, 56
+NONE, OFFSET_OUT_OF_RANGE, NOT_LEADER, STORAGE_ERROR = 0, 1, 6, 56
 RECORDS = 12
 # Four batches fill a segment.
 BATCHES = [record_batch([b"#%02d" % number + b"x" * 600]) for number in range(RECORDS)]
@@ -190,7 +190,7 @@ class OneReplica(NodeTest):
     def assert_refuses(self, partition, *words):
         self.node = self.server(self.properties)
         with self.node.connect() as client:
-            self.assertEqual(client.fetch("t", partition, 0)[0], STORAGE_ERROR)
+            self.assertEqual(client.fetch("t", partition, 0)[0], NOT_LEADER)  # the storage error of Fetch before version 6
             self.assertEqual(client.produce("t", partition, [b"y"])[0], STORAGE_ERROR)
             self.assertEqual(fetch_when_led(client, "t", 2, 0)[1], RECORDS)
         for word in (*words, f"highwater accept-loss -c CONFIG t-{partition}"):

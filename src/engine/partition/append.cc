@@ -60,7 +60,7 @@ records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64
 
 ErrorCode Partition::check_append(const AppendJob& job) const {
   if (resigned_) return ErrorCode::not_leader_or_follower;
-  if (!online_ || !store_.ready()) return ErrorCode::kafka_storage_error;
+  if (!online_ || is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
   if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;
   if (job.options.acks == Acks::all && !leader_->enough_in_sync()) return ErrorCode::not_enough_replicas;
   return ErrorCode::none;

@@ -1,7 +1,10 @@
 #include "engine/replica_manager/suspect_monitor.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "engine/log_dirs/suspect_files.h"
@@ -61,12 +64,19 @@ void SuspectMonitor::on_opened(HostedPartition& hosted) {
   on_assigned(hosted);
   restored_.erase(id);
   if (!suspects_.insert(id).second) return;
-  logger_.error(
-      "{0} is suspect and will not lead: {1}. {2}estore it from a backup, or stop the broker and run: highwater "
-      "accept-loss -c CONFIG {0}",
-      name_of(hosted), hosted.suspicion->reason,
-      has_peers(hosted) ? "It gets the records from another replica. If none has them, r"
-                        : "It has no other replica. R");
+  const std::string_view remedy = has_peers(hosted)
+                                      ? "It gets the records from another replica. If none has them, restore it"
+                                      : "It has no other replica. Restore it";
+  const std::string text = fmt::format(
+      "{0} is suspect and will not lead: {1}. {2} from a backup, or stop the broker and run: highwater accept-loss -c "
+      "CONFIG {0}",
+      name_of(hosted), hosted.suspicion->reason, remedy);
+  // The refusal of a log has already been logged as an error.
+  if (hosted.state == HostedPartition::State::failed) {
+    logger_.warn("{}", text);
+  } else {
+    logger_.error("{}", text);
+  }
   if (!std::exchange(is_running_, true)) tasks_.spawn(run());
 }
 
