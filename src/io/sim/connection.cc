@@ -184,7 +184,7 @@ void Connection::pump(int side) {
   from.pumping = false;
   const Instant now = world_->now();
   while (!from.wire.empty() && from.wire.front().arrival <= now) {
-    if (!to.machine->powered() || !world_->fabric().reaches(*from.machine, *to.machine)) {
+    if (!to.machine->powered() || !world_->fabric().reaches(*from.machine, *to.machine, to.local.port)) {
       if (!from.stalled_since.has_value()) from.stalled_since = now;
       // Bare acknowledgements are not sent again by TCP: nobody learns from them that the peer is gone.
       const bool waiting = std::any_of(from.wire.begin(), from.wire.end(),

@@ -22,6 +22,13 @@ std::vector<std::string> split_path(std::string_view path) {
   return parts;
 }
 
+bool path_lies_under(std::string_view path, std::string_view top) {
+  if (top.empty()) return false;
+  const std::vector<std::string> inner = split_path(path);
+  const std::vector<std::string> outer = split_path(top);
+  return outer.empty() || (!inner.empty() && inner.front() == outer.front());
+}
+
 }  // namespace
 
 Disk::Disk(Machine& machine, Random random, std::uint64_t capacity)
@@ -51,12 +58,19 @@ Duration Disk::draw(Duration min, Duration max) {
   return Duration{random_.between(min.nanoseconds, max.nanoseconds)} * conditions_.slowness;
 }
 
+bool Disk::lies_under(const Inode& inode, std::string_view top) {
+  if (top.empty()) return false;
+  const auto place = resolve(top);
+  return place.has_value() && place->inode != nullptr && (place->inode == root_ || place->inode->id == inode.top);
+}
+
+bool Disk::hangs(const Inode& inode) { return lies_under(inode, conditions_.syncs_hang_under); }
+
+bool Disk::hangs(std::string_view path) const { return path_lies_under(path, conditions_.syncs_hang_under); }
+
 bool Disk::fails(std::uint32_t ppm, const Inode& inode) {
   if (ppm == 0) return false;
-  if (!conditions_.errors_under.empty()) {
-    const auto place = resolve(conditions_.errors_under);
-    if (!place.has_value() || place->inode == nullptr || place->inode->id != inode.top) return false;
-  }
+  if (!conditions_.errors_under.empty() && !lies_under(inode, conditions_.errors_under)) return false;
   if (!random_.chance_ppm(ppm)) return false;
   machine_->trace(TraceKind::disk_fail, inode.id, static_cast<std::uint64_t>(IoError::media));
   return true;
@@ -94,7 +108,8 @@ IoResult<InodePtr> Disk::open(std::string_view path, OpenMode mode) {
 }
 
 IoResult<Slice> Disk::read(Inode& inode, std::uint64_t offset, std::size_t length) {
-  if (fails(conditions_.read_error_ppm, inode)) return std::unexpected(IoError::media);
+  if (inode.file.has_bad_block(offset, length) || fails(conditions_.read_error_ppm, inode))
+    return std::unexpected(IoError::media);
   Slice bytes = inode.file.read(offset, length);
   machine_->trace(TraceKind::disk_read, inode.id, offset, content_hash(bytes.view()));
   return bytes;
@@ -111,8 +126,9 @@ IoStatus Disk::write(Inode& inode, std::uint64_t offset, const std::vector<Slice
   }
   const std::uint64_t end = offset + total;
   const std::uint64_t growth = end > inode.file.size() ? end - inode.file.size() : 0;
-  if (const DiskSpace left = space(); growth > left.usable_bytes) {
-    allowed = std::min(allowed, total - std::min(total, growth - left.usable_bytes));
+  const std::uint64_t left = lies_under(inode, conditions_.full_under) ? 0 : space().usable_bytes;
+  if (growth > left) {
+    allowed = std::min(allowed, total - std::min(total, growth - left));
     if (status.has_value()) status = std::unexpected(IoError::no_space);
     machine_->trace(TraceKind::disk_fail, inode.id, static_cast<std::uint64_t>(IoError::no_space));
   }
@@ -206,7 +222,8 @@ IoStatus Disk::sync_directory(std::string_view path) {
   return {};
 }
 
-DiskSpace Disk::space() {
+DiskSpace Disk::space(std::string_view path) {
+  if (path_lies_under(path, conditions_.full_under)) return {conditions_.capacity, 0};
   // Counting is only worth its time where space is scarce.
   if (conditions_.capacity >= 1ull << 40) return {conditions_.capacity, conditions_.capacity};
   const std::uint64_t taken = used();
@@ -252,6 +269,36 @@ bool Disk::flip_bit(std::string_view path, std::uint64_t offset, int bit) {
   const auto place = resolve(path);
   if (!place.has_value() || place->inode == nullptr || offset >= place->inode->file.size()) return false;
   place->inode->file.flip_bit(offset, bit);
+  return true;
+}
+
+bool Disk::break_block(std::string_view path, std::uint64_t offset) {
+  const auto place = resolve(path);
+  if (!place.has_value() || place->inode == nullptr || offset >= place->inode->file.size()) return false;
+  place->inode->file.break_block(offset);
+  return true;
+}
+
+bool Disk::has_bad_block(std::string_view path) {
+  const auto place = resolve(path);
+  return place.has_value() && place->inode != nullptr && place->inode->file.has_bad_block(0, UINT64_MAX);
+}
+
+bool Disk::put(std::string_view path, std::string_view bytes) {
+  const auto inode = open(path, OpenMode::create_truncate);
+  if (!inode.has_value()) return false;
+  FileContent& file = (*inode)->file;
+  file.write(0, as_bytes(bytes));
+  file.sync(file.generation());
+  resolve(path)->folder->folder.sync();
+  return true;
+}
+
+bool Disk::erase(std::string_view path) {
+  const auto place = resolve(path);
+  if (!place.has_value() || place->inode == nullptr || place->folder == nullptr) return false;
+  change_names({{place->folder, place->name, nullptr}});
+  place->folder->folder.sync();
   return true;
 }
 

@@ -33,6 +33,9 @@ struct DiskConditions {
   std::string errors_under;         // only in this folder of the root; empty: everywhere
   std::uint32_t cold_ppm = 50'000;  // how many try_reads of a million would wait for the disk
   std::uint64_t capacity = 0;       // bytes; a write beyond it is IoError::no_space
+  // Each names a folder of the root, which stands for a disk of its own; "/" is everything, empty is nothing.
+  std::string syncs_hang_under;  // they complete once this is cleared
+  std::string full_under;        // no file there can grow
 };
 
 class Disk {
@@ -58,14 +61,24 @@ class Disk {
   IoStatus rename(std::string_view from, std::string_view to);
   IoStatus remove(std::string_view path);
   IoStatus sync_directory(std::string_view path);
-  DiskSpace space();
+  DiskSpace space(std::string_view path = "/");
   std::uint64_t used();
+
+  // Whether a sync of this file or folder has to wait.
+  bool hangs(const Inode& inode);
+  bool hangs(std::string_view path) const;
 
   void power_cut();
 
   // For harnesses: the cached bytes of a file, and bit rot where somebody asked for it.
   std::optional<std::string> content(std::string_view path);
   bool flip_bit(std::string_view path, std::uint64_t offset, int bit);
+  // Reads of the 4 KiB block around `offset` fail with IoError::media until that byte is written again or cut off.
+  bool break_block(std::string_view path, std::uint64_t offset);
+  bool has_bad_block(std::string_view path);
+  // Durably makes or replaces a file, and durably removes a file or a whole folder. Neither can fail by a fault.
+  bool put(std::string_view path, std::string_view bytes);
+  bool erase(std::string_view path);
 
  private:
   struct Place {
@@ -76,6 +89,7 @@ class Disk {
   IoResult<Place> resolve(std::string_view path);
   enum class Kind : std::uint8_t { file, folder };
   InodePtr make_inode(Kind kind, const InodePtr& folder);
+  bool lies_under(const Inode& inode, std::string_view top);
   bool fails(std::uint32_t ppm, const Inode& inode);
 
   Machine* machine_;

@@ -246,4 +246,44 @@ TEST_CASE("faults of the disk are errors, and a full disk takes a part") {
   CHECK((*disk.content("/f"))[5] == 'y');
 }
 
+TEST_CASE("a sync that hangs completes once the disk has recovered") {
+  for (const std::string_view under : {"/", "/data", "/other"}) {
+    World world(3);
+    Machine& machine = world.add_machine({.name = "m"});
+    int synced = 0;
+    machine.start({}, appender(synced));
+    while (synced == 0) world.step();
+    machine.disk().conditions().syncs_hang_under = under;
+    world.run_for(Duration::from_seconds(60));
+    CHECK(synced == (under == "/other" ? 8 : 2));
+    machine.disk().conditions().syncs_hang_under.clear();
+    world.run_for(Duration::from_seconds(1));
+    CHECK(synced == 8);
+  }
+}
+
+TEST_CASE("a bad block fails its reads until it is written again, and a full folder leaves the others their space") {
+  World world(9);
+  Disk& disk = world.add_machine({.name = "m"}).disk();
+  REQUIRE(disk.make_directories("/data").has_value());
+  REQUIRE(disk.put("/data/f", std::string(10'000, 'x')));
+  const InodePtr file = *disk.open("/data/f", OpenMode::read_write);
+  REQUIRE(disk.break_block("/data/f", 5'000));
+  CHECK(disk.read(*file, 0, 4'096).has_value());
+  CHECK(disk.read(*file, 0, 4'097).error() == IoError::media);
+  CHECK(disk.read(*file, 8'192, 100).has_value());
+  disk.power_cut();
+  CHECK(disk.has_bad_block("/data/f"));
+  CHECK(disk.write(*file, 4'096, {text_slice(std::string(4'096, 'y'))}).has_value());
+  CHECK_FALSE(disk.has_bad_block("/data/f"));
+
+  disk.conditions().full_under = "/data";
+  CHECK(disk.write(*file, 10'000, {text_slice("z")}).error() == IoError::no_space);
+  CHECK(disk.space("/data").usable_bytes == 0);
+  CHECK(disk.write(**disk.open("/other", OpenMode::create), 0, {text_slice("z")}).has_value());
+  CHECK(disk.erase("/data"));
+  disk.power_cut();
+  CHECK_FALSE(disk.content("/data/f").has_value());
+}
+
 }  // namespace highwater::io::sim

@@ -10,6 +10,15 @@ bool Fabric::reaches(const Machine& from, const Machine& to) const {
   return !cut_.contains({from.index(), to.index()}) || from.index() == to.index();
 }
 
+bool Fabric::reaches(const Machine& from, const Machine& to, std::uint16_t port) const {
+  return reaches(from, to) && (!cut_ports_.contains({to.index(), port}) || from.index() == to.index());
+}
+
+void Fabric::heal_all() {
+  cut_.clear();
+  cut_ports_.clear();
+}
+
 bool Fabric::reset_one(const Machine& machine, Random& random) {
   std::vector<std::shared_ptr<Connection>> candidates;
   for (auto& [id, connection] : connections_) {

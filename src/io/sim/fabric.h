@@ -109,7 +109,11 @@ class Fabric {
   // Cuts the way from one machine to another (one direction); a machine always reaches itself.
   void cut(const Machine& from, const Machine& to) { cut_.insert({from.index(), to.index()}); }
   void heal(const Machine& from, const Machine& to) { cut_.erase({from.index(), to.index()}); }
-  void heal_all() { cut_.clear(); }
+  // Drops what is sent to one port of a machine from elsewhere; the connections that it opens itself still work.
+  void cut_port(const Machine& machine, std::uint16_t port) { cut_ports_.insert({machine.index(), port}); }
+  void heal_port(const Machine& machine, std::uint16_t port) { cut_ports_.erase({machine.index(), port}); }
+  void heal_all();
+  bool reaches(const Machine& from, const Machine& to, std::uint16_t port) const;
   bool reaches(const Machine& from, const Machine& to) const;
 
   // Resets one connection of `machine`, chosen by `random`; false when it has none.
@@ -126,6 +130,7 @@ class Fabric {
   World* world_;
   NetworkConditions conditions_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> cut_;
+  std::set<std::pair<std::uint64_t, std::uint16_t>> cut_ports_;
   std::uint64_t next_connection_ = 1;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
 };

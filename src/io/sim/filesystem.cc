@@ -9,6 +9,17 @@ namespace highwater::io::sim {
 
 namespace {
 
+constexpr Duration hang_interval = Duration::from_ms(20);  // between two looks at a sync that hangs
+
+void finish_sync(SimReactor& reactor, Disk& disk, InodePtr inode, std::uint64_t generation, Instant time,
+                 Promise<IoStatus> promise) {
+  reactor.deliver_at(time, [&reactor, &disk, inode = std::move(inode), generation,
+                            answer = std::move(promise)]() mutable {
+    if (!disk.hangs(*inode)) return answer.complete(disk.sync(*inode, generation));
+    finish_sync(reactor, disk, std::move(inode), generation, reactor.world().now() + hang_interval, std::move(answer));
+  });
+}
+
 class SimFile final : public File {
  public:
   SimFile(SimReactor& reactor, Disk& disk, InodePtr inode)
@@ -31,14 +42,14 @@ class SimFile final : public File {
   }
 
   IoResult<std::optional<Slice>> try_read(std::uint64_t offset, std::size_t length) override {
-    if (disk_->random().chance_ppm(disk_->conditions().cold_ppm)) return std::nullopt;
+    if (is_cold(offset, length)) return std::nullopt;
     auto bytes = disk_->read(*inode_, offset, length);
     if (!bytes.has_value()) return std::unexpected(bytes.error());
     return std::move(*bytes);
   }
 
   std::optional<FilePart> cached_part(std::uint64_t offset, std::size_t length) override {
-    if (disk_->random().chance_ppm(disk_->conditions().cold_ppm)) return std::nullopt;
+    if (is_cold(offset, length)) return std::nullopt;
     return FilePart{std::make_shared<SentInode>(inode_), offset, length};
   }
 
@@ -79,11 +90,8 @@ class SimFile final : public File {
 
   Future<IoStatus> sync(SyncKind /*kind*/) override {
     auto [promise, future] = reactor_->make_future<IoStatus>();
-    const std::uint64_t generation = inode_->file.generation();
-    reactor_->deliver_at(after(disk_->conditions().sync_min, disk_->conditions().sync_max),
-                         [disk = disk_, inode = inode_, generation, answer = std::move(promise)]() mutable {
-                           answer.complete(disk->sync(*inode, generation));
-                         });
+    finish_sync(*reactor_, *disk_, inode_, inode_->file.generation(),
+                after(disk_->conditions().sync_min, disk_->conditions().sync_max), std::move(promise));
     return std::move(future);
   }
 
@@ -129,6 +137,11 @@ class SimFile final : public File {
     }
   }
 
+  // A block that cannot be read is not in the page cache.
+  bool is_cold(std::uint64_t offset, std::size_t length) {
+    return disk_->random().chance_ppm(disk_->conditions().cold_ppm) || inode_->file.has_bad_block(offset, length);
+  }
+
   Instant after(Duration min, Duration max) { return reactor_->world().now() + disk_->draw(min, std::max(min, max)); }
 
   SimReactor* reactor_;
@@ -160,6 +173,8 @@ void SimFileSystem::run_next() {
 
 void SimFileSystem::run_step() {
   Job& job = jobs_.front();
+  if (std::ranges::any_of(job.synced, [this](const std::string& path) { return disk_->hangs(path); }))
+    return reactor_->deliver_at(reactor_->world().now() + hang_interval, [this] { run_step(); });
   IoStatus status;
   if (!job.steps.empty()) {
     Step step = std::move(job.steps.front());
@@ -211,6 +226,7 @@ Future<IoStatus> SimFileSystem::remove(std::string path) {
 Future<IoStatus> SimFileSystem::sync_directory(std::string path) {
   auto [promise, future] = reactor_->make_future<IoStatus>();
   Job job;
+  job.synced = {path};
   job.step_min = disk_->conditions().sync_min;
   job.step_max = disk_->conditions().sync_max;
   job.done = [this, path = std::move(path), answer = std::move(promise)](IoStatus) mutable {
@@ -220,8 +236,9 @@ Future<IoStatus> SimFileSystem::sync_directory(std::string path) {
   return std::move(future);
 }
 
-Future<IoResult<DiskSpace>> SimFileSystem::space(std::string /*path*/) {
-  return single<IoResult<DiskSpace>>([this] { return IoResult<DiskSpace>(disk_->space()); });
+Future<IoResult<DiskSpace>> SimFileSystem::space(std::string path) {
+  return single<IoResult<DiskSpace>>(
+      [this, path = std::move(path)] { return IoResult<DiskSpace>(disk_->space(path)); });
 }
 
 Future<IoResult<Slice>> SimFileSystem::read_file(std::string path, std::size_t limit) {
@@ -238,6 +255,7 @@ Future<IoStatus> SimFileSystem::replace_file(std::string path, Slice content) {
   auto inode = std::make_shared<InodePtr>();
   const std::string temporary = path + ".tmp";
   Job job;
+  job.synced = {path};
   job.steps.push_back([this, temporary, inode](Job&) -> IoStatus {
     auto opened = disk_->open(temporary, OpenMode::create_truncate);
     if (!opened.has_value()) return std::unexpected(opened.error());
@@ -259,6 +277,7 @@ Future<IoStatus> SimFileSystem::replace_files(std::vector<NewFile> files) {
   auto inodes = std::make_shared<std::vector<InodePtr>>();
   Job job;
   for (const NewFile& file : files) {
+    job.synced.push_back(file.path);
     job.steps.push_back([this, inodes, temporary = file.path + ".tmp"](Job&) -> IoStatus {
       auto opened = disk_->open(temporary, OpenMode::create_truncate);
       if (!opened.has_value()) return std::unexpected(opened.error());

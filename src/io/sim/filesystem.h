@@ -35,7 +35,8 @@ class SimFileSystem final : public FileSystem {
     std::deque<Step> steps;                        // each takes its time; the first failure ends the job
     std::move_only_function<void(IoStatus)> done;  // completes the promise
     Duration step_min = Duration::from_us(2);
-    Duration step_max;  // name_max when not given
+    Duration step_max;                // name_max when not given
+    std::vector<std::string> synced;  // the job, and all behind it, wait while syncs of one of these hang
   };
   void enqueue(Job job);
   void run_next();

@@ -29,11 +29,13 @@ Slice FileContent::read(std::uint64_t offset, std::size_t length) const {
 void FileContent::write(std::uint64_t offset, ByteView bytes) {
   if (bytes.empty()) return;
   pending_.push_back({++generation_, offset, {bytes.begin(), bytes.end()}, false});
+  bad_bytes_.erase(bad_bytes_.lower_bound(offset), bad_bytes_.lower_bound(offset + bytes.size()));
   apply(cached_, pending_.back());
 }
 
 void FileContent::truncate(std::uint64_t size) {
   pending_.push_back({++generation_, size, {}, true});
+  bad_bytes_.erase(bad_bytes_.lower_bound(size), bad_bytes_.end());
   apply(cached_, pending_.back());
 }
 
@@ -41,6 +43,13 @@ void FileContent::flip_bit(std::uint64_t offset, int bit) {
   const auto mask = static_cast<std::uint8_t>(1u << (bit & 7));
   if (offset < cached_.size()) cached_[offset] ^= mask;
   if (offset < durable_.size()) durable_[offset] ^= mask;
+}
+
+bool FileContent::has_bad_block(std::uint64_t offset, std::uint64_t length) const {
+  if (length == 0 || offset >= size()) return false;
+  const std::uint64_t last = offset + std::min(length, size() - offset) - 1;
+  const auto bad = bad_bytes_.lower_bound(offset / page_size * page_size);
+  return bad != bad_bytes_.end() && *bad / page_size <= last / page_size;
 }
 
 void FileContent::apply(std::vector<std::uint8_t>& face, const Pending& operation) {

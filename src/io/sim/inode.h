@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,6 +33,9 @@ class FileContent {
   void write(std::uint64_t offset, ByteView bytes);
   void truncate(std::uint64_t size);
   void flip_bit(std::uint64_t offset, int bit);  // bit rot, in both faces
+  // Reads of the 4 KiB block around `offset` fail until that byte is written again or cut off.
+  void break_block(std::uint64_t offset) { bad_bytes_.insert(offset); }
+  bool has_bad_block(std::uint64_t offset, std::uint64_t length) const;
 
   std::uint64_t generation() const { return generation_; }
   void sync(std::uint64_t generation);
@@ -52,6 +56,7 @@ class FileContent {
   std::vector<std::uint8_t> cached_;
   std::vector<std::uint8_t> durable_;
   std::deque<Pending> pending_;
+  std::set<std::uint64_t> bad_bytes_;
   std::uint64_t generation_ = 0;
 };
 

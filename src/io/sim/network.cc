@@ -121,7 +121,7 @@ void SimNetwork::arrive(std::shared_ptr<Dial> dial) {
   const bool listening = found != target.ports().end();
   SimListener* listener = nullptr;
   if (listening) listener = found->second[target.net_random().below(found->second.size())];
-  const bool lost = !target.powered() || !world.fabric().reaches(source, target) ||
+  const bool lost = !target.powered() || !world.fabric().reaches(source, target, dial->port) ||
                     !world.fabric().reaches(target, source) || (listening && listener->full());
   if (lost) {
     const Instant again = world.now() + dial_retry;

@@ -144,6 +144,25 @@ TEST_CASE("one seed is one run, whatever the heap holds; another seed is another
   CHECK(std::count(first_log.begin(), first_log.end(), "connection refused") > 0);
 }
 
+TEST_CASE("a machine whose port is cut still reaches the others") {
+  World world(1);
+  Machine& one = world.add_machine({.name = "one"});
+  Machine& other = world.add_machine({.name = "other"});
+  one.start({}, start_server);
+  other.start({}, start_server);
+  world.fabric().cut_port(one, 9092);
+  Log inbound;
+  Log outbound;
+  other.start({}, start_client("one", inbound));
+  one.start({}, start_client("other", outbound));
+  world.run_for(Duration::from_seconds(5));
+  CHECK(std::ranges::count(inbound, "0123456789") == 0);
+  CHECK(std::ranges::count(outbound, "0123456789") == 100);
+  world.fabric().heal_port(one, 9092);
+  world.run_for(Duration::from_seconds(5));
+  CHECK(std::ranges::count(inbound, "0123456789") > 0);
+}
+
 TEST_CASE("a cut way stalls a connection, and healing it lets the bytes arrive") {
   World world(1);
   Machine& server = world.add_machine({.name = "server"});
