@@ -1,7 +1,7 @@
 # The deterministic simulator: the real server on io/sim, with clients, faults and checkers. It sees all but io/linux.
 # What is checked by itself, without a server, is a library of its own.
 set(sim_checked checkers/atomic.cc checkers/group_history.cc checkers/history.cc checkers/placement.cc checkers/registers.cc checkers/rising.cc
-  checkers/share_history.cc world/scenario.cc)
+  checkers/share_history.cc checkers/sound_copy.cc checkers/table_history.cc world/scenario.cc)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
 set(sim_tests ${sim_sources})
 list(FILTER sim_tests INCLUDE REGEX "_test\\.cc$")

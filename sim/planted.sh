@@ -72,10 +72,14 @@ decided_end_forgotten               transactions
 state_kept_after_failed_append      compacted_state
 epochs_run_over                     machines_txn_test
 producers_as_in_their_snapshot      cluster,lagging
-empty_patch_accepted                engine_repair_test
 compacted_state_refused             compacted_state
 
 pending_offset_taken_for_none       exactly_once
+
+lost_folder_leads                   damaged_files
+damage_taken_for_torn_write         damaged_files
+empty_patch_accepted                damaged_tables
+leader_without_lease                stalled_leader
 '
 place_of() { awk -v bug="$1" '$1 == bug { print $2 }' <<< "$bugs_and_places"; }
 bugs=${*:3}

@@ -17,21 +17,6 @@ struct Replica {
   std::string bytes;
 };
 
-// Segments end where each broker rolls them; the log is what they hold together.
-std::string log_bytes(io::sim::Disk& disk, const std::string& folder) {
-  std::vector<std::string> names;
-  const auto entries = disk.list(folder);
-  if (!entries.has_value()) return {};
-  for (const io::DirectoryEntry& entry : *entries) {
-    const auto name = engine::parse_offset_file_name(entry.name);
-    if (name.has_value() && name->suffix == engine::suffix::log) names.push_back(entry.name);
-  }
-  std::ranges::sort(names);
-  std::string bytes;
-  for (const std::string& name : names) bytes += disk.content(engine::join_path(folder, name)).value_or("");
-  return bytes;
-}
-
 std::string describe(ByteView bytes, std::size_t position) {
   std::string found = fmt::format("ends after {} bytes", bytes.size());
   records::for_each_batch(bytes, [&](const records::RawBatch& batch) {
@@ -50,6 +35,20 @@ std::string difference(const Replica& one, const Replica& other) {
 }
 
 }  // namespace
+
+std::string log_bytes(io::sim::Disk& disk, const std::string& folder) {
+  std::vector<std::string> names;
+  const auto entries = disk.list(folder);
+  if (!entries.has_value()) return {};
+  for (const io::DirectoryEntry& entry : *entries) {
+    const auto name = engine::parse_offset_file_name(entry.name);
+    if (name.has_value() && name->suffix == engine::suffix::log) names.push_back(entry.name);
+  }
+  std::ranges::sort(names);
+  std::string bytes;
+  for (const std::string& name : names) bytes += disk.content(engine::join_path(folder, name)).value_or("");
+  return bytes;
+}
 
 std::optional<std::string> replicas_differ(const std::vector<ReplicaDisk>& disks, const Place& place,
                                            std::size_t expected) {

@@ -17,6 +17,9 @@ struct ReplicaDisk {
   std::vector<std::string> roots;
 };
 
+// Segments end where each broker rolls them; the log is what they hold together.
+std::string log_bytes(io::sim::Disk& disk, const std::string& folder);
+
 // Where the replicas of one partition first differ, or how many there are instead of `expected`.
 std::optional<std::string> replicas_differ(const std::vector<ReplicaDisk>& disks, const Place& place,
                                            std::size_t expected);

@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 
 #include "checkers/leader_watch.h"
+#include "checkers/progress.h"
 #include "io/sim/fabric.h"
 #include "io/sim/process.h"
 
@@ -13,6 +15,7 @@ namespace highwater::sim {
 namespace {
 
 constexpr std::uint64_t all_space = 1ull << 40;
+constexpr Duration recovery_time = Duration::from_seconds(8);  // of a node that was sick, until it is in sync again
 
 }  // namespace
 
@@ -94,6 +97,14 @@ void FaultPlan::strike(Rule& rule) {
       return cut_nodes(number, what, draws);
     case FaultKind::delay:
       return delay(what, lasts, draws);
+    case FaultKind::damage:
+    case FaultKind::metadata_damage:
+    case FaultKind::bad_block:
+      return damage(number, what, draws);
+    case FaultKind::hung_syncs:
+    case FaultKind::full_dir:
+    case FaultKind::cut_listener:
+      return sicken(number, what.kind, lasts, draws);
   }
 }
 
@@ -206,6 +217,42 @@ void FaultPlan::flip(std::size_t node, Random& draws) {
   targets_.workloads[node]->rotten.insert({bit->topic, bit->partition});
 }
 
+void FaultPlan::damage(std::size_t node, const FaultRule& rule, const Random& draws) {
+  Workload& workload = *targets_.workloads[node];
+  std::vector<NodeHost*> nodes;
+  for (std::size_t i = 0; i < targets_.nodes.size(); ++i)
+    if (targets_.workloads[i] == &workload) nodes.push_back(targets_.nodes[i]);
+  const auto victim =
+      damages_.try_emplace(&workload, *world_, workload, std::move(nodes)).first->second.strike(rule, draws);
+  if (!victim.has_value()) return strikes_.pop_back();
+  strikes_.back().replace(strikes_.back().rfind(' ') + 1, std::string::npos, *victim);
+}
+
+std::optional<std::string> FaultPlan::unrepaired(const Workload& workload) const {
+  const auto found = damages_.find(&workload);
+  return found == damages_.end() ? std::nullopt : found->second.unrepaired();
+}
+
+void FaultPlan::sicken(std::size_t number, FaultKind kind, Duration lasts, Random& draws) {
+  NodeHost& node = *targets_.nodes[number];
+  // One sick node at a time, as `resumes` expects.
+  if (world_->now() < next_sickness_) return strikes_.pop_back();
+  next_sickness_ = world_->now() + lasts + recovery_time;
+  expect_writes_to_resume(*world_, *targets_.workloads[number], std::min(lasts, end_ - world_->now()));
+  if (kind == FaultKind::cut_listener) {
+    node.note("fault: nothing reaches the listener");
+    world_->fabric().cut_port(node.machine(), broker_port);
+    return world_->at(world_->now() + lasts,
+                      [this, &node] { world_->fabric().heal_port(node.machine(), broker_port); });
+  }
+  io::sim::DiskConditions& conditions = node.machine().disk().conditions();
+  std::string& under = kind == FaultKind::hung_syncs ? conditions.syncs_hang_under : conditions.full_under;
+  const std::array<std::string, 3> folders = {"/", node.settings().log_dirs.front(), node.settings().metadata_log_dir};
+  under = folders.at(draws.below(folders.size()));
+  node.note(fmt::format("fault: {} under {}", fault_name(kind), under));
+  world_->at(world_->now() + lasts, [&under] { under.clear(); });
+}
+
 // A log that was refused is opened again by a new process only.
 void FaultPlan::repair(std::size_t number) {
   if (!rotten_[number].has_value()) return;
@@ -223,6 +270,7 @@ void FaultPlan::kill_client(const FaultRule& rule, Duration lasts, Random& draws
 void FaultPlan::heal() {
   for (std::size_t i = 0; i < rotten_.size(); ++i) repair(i);
   healed_ = true;
+  for (auto& [workload, each] : damages_) each.end();
   for (MortalClient* client : targets_.mortals) client->no_more_lives();
   world_->fabric().heal_all();
   world_->fabric().conditions().delay_max = usual_delay_;
@@ -235,6 +283,8 @@ void FaultPlan::heal() {
     conditions.sync_error_ppm = 0;
     conditions.write_error_ppm = 0;
     conditions.errors_under.clear();
+    conditions.syncs_hang_under.clear();
+    conditions.full_under.clear();
     if (io::sim::Process* process = node->process()) {
       process->pause_until(world_->now());
       process->let_live();

@@ -2,6 +2,7 @@
 // leaving one rule out does not shift the others.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "faults/bit_rot.h"
+#include "faults/replica_damage.h"
 #include "io/sim/machine.h"
 #include "workloads/workload.h"
 #include "world/mortal_client.h"
@@ -36,6 +38,8 @@ class FaultPlan {
   void start(Instant begin, Instant end);
   // Ends everything that lasts, and lets every node start. Only a clock jumps back at its own time.
   void heal();
+  // After heal(): the damage that this cluster has yet to repair.
+  std::optional<std::string> unrepaired(const Workload& workload) const;
   // Only these strikes happen, by number (a thousand times the rule's, plus the strike's); nothing: all.
   void keep_only(std::optional<std::set<std::uint64_t>> strikes) { only_ = std::move(strikes); }
   // What happened, a line each: number, seconds, fault, machine.
@@ -63,14 +67,18 @@ class FaultPlan {
   void rot(std::size_t node, Duration lasts, Random& draws);
   void repair(std::size_t number);
   void flip(std::size_t node, Random& draws);
+  void damage(std::size_t node, const FaultRule& rule, const Random& draws);
+  void sicken(std::size_t number, FaultKind kind, Duration lasts, Random& draws);
   void kill_client(const FaultRule& rule, Duration lasts, Random& draws);
 
   io::sim::World* world_;
   Targets targets_;
   std::vector<std::unique_ptr<Rule>> rules_;
   std::vector<std::optional<RottenBit>> rotten_;  // nothing: turned back
+  std::map<const Workload*, ReplicaDamage> damages_;
   Duration usual_delay_;
   Instant end_;
+  Instant next_sickness_;
   bool healed_ = false;
   std::optional<std::set<std::uint64_t>> only_;
   std::vector<std::string> strikes_;

@@ -65,6 +65,9 @@ struct Streaming {
   bool is_finished = false;  // every task has its owner
 };
 
+// Whether the fault `damage` has taken nodes down, or waits for the table keepers to do so.
+enum class ReplicaPresence : std::uint8_t { present, leaving, away };
+
 // Shared by the clients of one cluster and by the run that watches them; outlives the world.
 struct Workload {
   History* history = nullptr;
@@ -91,6 +94,10 @@ struct Workload {
   std::set<Place> transacted;  // what transactors write to, once it is there
   Atomic atomic;
   std::uint64_t keepers = 0;
+  std::uint64_t table_keepers = 0;
+  std::uint64_t tables_changing = 0;  // in an open transaction
+  ReplicaPresence replicas = ReplicaPresence::present;
+  std::string damaged_node;      // until it is repaired
   std::uint64_t next_scram = 0;  // the same, of a few thousand
   compress::ContextShelf shelf;  // for records that clients read
   Instant healed;                // when the last fault ended; zero before
@@ -124,6 +131,8 @@ std::unique_ptr<io::sim::Program> make_trimmer(io::sim::Process& process, Worklo
 std::unique_ptr<io::sim::Program> make_ager(io::sim::Process& process, Workload& workload, Random random);
 // Writes keys to a log that is compacted.
 std::unique_ptr<io::sim::Program> make_keeper(io::sim::Process& process, Workload& workload, Random random);
+// Changes a table in transactions, in a log that is compacted.
+std::unique_ptr<io::sim::Program> make_table_keeper(io::sim::Process& process, Workload& workload, Random random);
 // Moves logs between the directories of the node and asks where they are.
 std::unique_ptr<io::sim::Program> make_mover(io::sim::Process& process, Workload& workload, Random random);
 // Writes in transactions, ends them in one way or another, and at last reads what is there of them.

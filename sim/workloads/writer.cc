@@ -14,7 +14,8 @@ constexpr Duration create_pause = Duration::from_ms(100);
 
 client::ProducerOptions draw_options(Random& random, const Scenario& scenario) {
   client::ProducerOptions options;
-  const std::uint64_t kind = random.below(8);
+  const std::uint64_t drawn = random.below(8);
+  const std::uint64_t kind = scenario.checks(Checker::leader_acks) && drawn > 0 ? 5 : drawn;
   if (kind < 5) {
     options.idempotence = client::Idempotence::on;
   } else {
@@ -44,7 +45,8 @@ class Writer : public io::sim::Program {
         producer_(cluster_, options_),
         tasks_(reactor_->ready()) {
     const bool idempotent = options_.idempotence == client::Idempotence::on;
-    const bool trusts_leader = options_.acks != -1 && workload.replication > 1;
+    const bool is_kept = options_.acks == -1 || workload.scenario->checks(Checker::leader_acks);
+    const bool trusts_leader = !is_kept && workload.replication > 1;
     number_ =
         workload.history->add_writer({.idempotent = idempotent, .ordered = idempotent, .trusts_leader = trusts_leader});
     ++workload.writers_busy;
@@ -80,6 +82,8 @@ class Writer : public io::sim::Program {
     for (const auto& [name, count] : partitions) {
       for (bool there = false; !there && workload_->writing;) {
         client::admin::NewTopic topic{.name = name, .partitions = count, .replication_factor = workload_->replication};
+        if (const Range& bytes = workload_->scenario->segment_bytes; bytes.high > 0)
+          topic.configs = {{"internal.segment.bytes", std::to_string(bytes.draw(random_))}};
         const auto made = co_await client::admin::create_topic(single_attempt(cluster_, 5'000), topic);
         if (made.has_value()) {
           workload_->history->topic_created(name, *made);

@@ -208,6 +208,8 @@ void NodeHost::stay_down(Duration pause) {
   start_after(pause);
 }
 
+void NodeHost::note(std::string_view text) { Logger(*log_, "sim.NodeHost").info("{}", text); }
+
 void NodeHost::ensure_up() { start(); }
 
 }  // namespace highwater::sim

@@ -54,6 +54,8 @@ class NodeHost {
   // Valid only while serving().
   node::Node* node() const { return node_; }
   std::uint64_t starts() const { return starts_; }
+  // Adds a line to the node's log.
+  void note(std::string_view text);
 
   // Faults. Whatever dies stays down for `pause` and is then started again.
   void kill(Duration pause);

@@ -49,13 +49,13 @@ struct ClusterRun {
 // The log of a node, with the world's time in front.
 class WorldLog : public LogSink {
  public:
-  WorldLog(io::sim::World& world, std::string node, LogSink& below, History& history)
-      : world_(&world), node_(std::move(node)), below_(&below), history_(&history) {}
+  WorldLog(io::sim::World& world, std::string node, LogSink& below, Workload& workload)
+      : world_(&world), node_(std::move(node)), below_(&below), workload_(&workload) {}
   LogLevel threshold() const override { return std::min(below_->threshold(), LogLevel::warn); }
   void write(const LogLine& line) override {
-    // What was below a watermark was shown, and no election may take it back.
-    if (line.text.contains("below high watermark"))
-      history_->violation(Checker::replicas, fmt::format("{}: {}", node_, line.text));
+    // What was below a watermark was shown, and no election may take it back. A damaged node may be wrong about it.
+    if (line.text.contains("below high watermark") && node_ != workload_->damaged_node)
+      workload_->history->violation(Checker::replicas, fmt::format("{}: {}", node_, line.text));
     if (line.level < below_->threshold()) return;
     const std::string prefix =
         fmt::format("{:.6f} {} {}", static_cast<double>(world_->now().nanoseconds) / 1e9, node_, line.context);
@@ -66,7 +66,7 @@ class WorldLog : public LogSink {
   io::sim::World* world_;
   std::string node_;
   LogSink* below_;
-  History* history_;
+  Workload* workload_;
 };
 
 class Run {
@@ -95,6 +95,7 @@ class Run {
   bool everywhere(bool (*done)(const ClusterRun&)) const;
   void settle();
   void audit(std::uint64_t round);
+  void await_repairs();
   void compare_replicas();
   void lose_one_broker();
   void stop_all(std::size_t first, std::size_t last);
@@ -240,8 +241,8 @@ void Run::draw_replication(ClusterRun& cluster, configs::ConfigMap& changes, Ran
   changes["offsets.topic.replication.factor"] = fmt::format("{}", replication);
   changes["transaction.state.log.replication.factor"] = fmt::format("{}", replication);
   const std::int64_t in_sync_min = draws.between(1, std::min<std::int64_t>(replication, 2));
-  changes["min.insync.replicas"] = fmt::format("{}", in_sync_min);
-  cluster.spares_one = in_sync_min < replication;
+  changes.try_emplace("min.insync.replicas", fmt::format("{}", in_sync_min));
+  cluster.spares_one = std::stoll(changes["min.insync.replicas"]) < replication;
   const std::int64_t session_ms = draws.between(1'000, 9'000);
   // The scenario's own settings win.
   changes.try_emplace("broker.session.timeout.ms", fmt::format("{}", session_ms));
@@ -262,7 +263,7 @@ bool Run::add_node(ClusterRun& cluster, const NodePlace& place, const configs::C
     return false;
   }
   logs_.push_back(std::make_unique<WorldLog>(
-      world_, place.host, options_.log == nullptr ? silent_log_sink() : *options_.log, cluster.history));
+      world_, place.host, options_.log == nullptr ? silent_log_sink() : *options_.log, cluster.workload));
   cluster.nodes.push_back(std::make_unique<NodeHost>(
       world_,
       NodeSpec{
@@ -279,6 +280,8 @@ void Run::draw_more_settings(configs::ConfigMap& changes, std::uint64_t index) {
     changes["log.dirs"] = fmt::format("{},/data{}", i == 2 ? "/data" : changes["log.dirs"], i);
   }
   if (log_dirs > 1) drawn_ += fmt::format("log_dirs {} ", log_dirs);
+  if (scenario_->metadata_dir.high > 0 && scenario_->metadata_dir.draw(draws) > 0)
+    changes["metadata.log.dir"] = "/metadata";
   for (const auto& [key, range] : scenario_->settings) {
     changes[key] = fmt::format("{}", range.draw(draws));
     drawn_ += fmt::format("{} {} ", key, changes[key]);
@@ -357,6 +360,8 @@ void Run::add_administration(ClusterRun& cluster, std::uint64_t index) {
   add_kind(cluster, index, {"ager", scenario_->agers, make_ager}, draws, stream);
   add_kind(cluster, index, {"neighbour", scenario_->neighbours, make_neighbour}, draws, stream);
   add_kind(cluster, index, {"keeper", scenario_->keepers, make_keeper}, draws, stream);
+  if (scenario_->table_keepers.high > 0)
+    add_kind(cluster, index, {"table keeper", scenario_->table_keepers, make_table_keeper}, draws, stream);
   if (scenario_->electors.high > 0)
     add_kind(cluster, index, {"elector", scenario_->electors, make_elector}, draws, stream);
   if (scenario_->members.high > 0) add_groups(cluster, index);
@@ -428,12 +433,21 @@ void Run::settle() {
                                             cluster.history.unreported()));
     }
   }
+  await_repairs();
   audit(0);
   if (scenario_->checks(Checker::replicas)) compare_replicas();
   if (scenario_->checks(Checker::survivors)) lose_one_broker();
   if (!scenario_->checks(Checker::files)) return;
   stop_cleanly();
   audit(1);
+}
+
+void Run::await_repairs() {
+  const Instant limit = world_.now() + equal_within;
+  for (auto& cluster : clusters_) {
+    while (faults_->unrepaired(cluster->workload).has_value() && world_.now() < limit) world_.run_for(look_interval);
+    if (const auto flaw = faults_->unrepaired(cluster->workload)) cluster->history.violation(Checker::replicas, *flaw);
+  }
 }
 
 // Whatever hides behind later fetches of a broker shows when there are none: it does not come back until the others

@@ -12,12 +12,13 @@ namespace highwater::sim {
 namespace {
 
 constexpr std::array<std::string_view, fault_kind_count> fault_names = {
-    "kill",      "kill_step",  "stop",    "power", "reset",      "cut",     "slow_disk",
-    "full_disk", "disk_error", "clock",   "pause", "read_error", "bit_rot", "client_kill",
-    "dir_error", "cut_nodes",  "isolate", "delay", "bit_flip"};
+    "kill",      "kill_step",  "stop",     "power",       "reset",      "cut",     "slow_disk",
+    "full_disk", "disk_error", "clock",    "pause",       "read_error", "bit_rot", "client_kill",
+    "dir_error", "cut_nodes",  "isolate",  "delay",       "bit_flip",   "damage",  "metadata_damage",
+    "bad_block", "hung_syncs", "full_dir", "cut_listener"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
-    "acked",  "dense",  "order",    "duplicates", "refused",      "metadata", "answered", "files",
-    "groups", "epochs", "replicas", "survivors",  "transactions", "failover", "steady"};
+    "acked",  "dense",    "order",     "duplicates",   "refused",  "metadata", "answered",    "files",  "groups",
+    "epochs", "replicas", "survivors", "transactions", "failover", "steady",   "leader_acks", "resumes"};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;
@@ -146,6 +147,9 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"movers", &scenario.movers},
            {"agers", &scenario.agers},
            {"keepers", &scenario.keepers},
+           {"table_keepers", &scenario.table_keepers},
+           {"metadata_dir", &scenario.metadata_dir},
+           {"segment_bytes", &scenario.segment_bytes},
            {"members", &scenario.members},
            {"share_workers", &scenario.share_workers},
            {"streams_members", &scenario.streams_members},

@@ -24,27 +24,33 @@ struct Range {
 };
 
 enum class FaultKind : std::uint8_t {
-  kill,         // kill -9 of a node, at a moment
-  kill_step,    // kill -9 after so many resumptions of its coroutines: at any await
-  stop,         // a clean stop
-  power,        // the machine loses its power
-  reset,        // one connection of a node, in the middle of a frame or not
-  cut,          // a node and a client do not reach each other, in one direction or both
-  slow_disk,    // everything on the disk takes longer
-  full_disk,    // next to nothing is left
-  disk_error,   // writes and syncs fail with EIO; the node is killed and started again afterwards
-  clock,        // the wall clock jumps
-  pause,        // a node does not run
-  read_error,   // reads fail with EIO; the node is killed and started again afterwards
-  bit_rot,      // a bit below the recovery point turns, and later back
-  client_kill,  // kill -9 of a client, after so many of its resumptions
-  dir_error,    // as disk_error, in one log directory only, and not the first
-  cut_nodes,    // two nodes of a cluster do not reach each other, in one direction or both
-  isolate,      // a node and all others of its cluster likewise
-  delay,        // everything that is sent takes longer
-  bit_flip,     // a bit of a batch that another replica has too flips, and stays so
+  kill,             // kill -9 of a node, at a moment
+  kill_step,        // kill -9 after so many resumptions of its coroutines: at any await
+  stop,             // a clean stop
+  power,            // the machine loses its power
+  reset,            // one connection of a node, in the middle of a frame or not
+  cut,              // a node and a client do not reach each other, in one direction or both
+  slow_disk,        // everything on the disk takes longer
+  full_disk,        // next to nothing is left
+  disk_error,       // writes and syncs fail with EIO; the node is killed and started again afterwards
+  clock,            // the wall clock jumps
+  pause,            // a node does not run
+  read_error,       // reads fail with EIO; the node is killed and started again afterwards
+  bit_rot,          // a bit below the recovery point turns, and later back
+  client_kill,      // kill -9 of a client, after so many of its resumptions
+  dir_error,        // as disk_error, in one log directory only, and not the first
+  cut_nodes,        // two nodes of a cluster do not reach each other, in one direction or both
+  isolate,          // a node and all others of its cluster likewise
+  delay,            // everything that is sent takes longer
+  bit_flip,         // a bit of a batch that another replica has too flips, and stays so
+  damage,           // a file or folder of a replica is missing, empty, cut short or an older copy, or has a flipped bit
+  metadata_damage,  // the same in a metadata log
+  bad_block,        // reads of one block of a segment fail with EIO until it is written again
+  hung_syncs,       // the syncs of one directory, or of all, do not return
+  full_dir,         // one directory, or all, has no space left
+  cut_listener,     // nothing reaches a broker's listener, but its own connections work
 };
-inline constexpr std::size_t fault_kind_count = 19;
+inline constexpr std::size_t fault_kind_count = 25;
 
 struct FaultRule {
   FaultKind kind = FaultKind::kill;
@@ -70,8 +76,10 @@ enum class Checker : std::uint8_t {
   transactions,  // all of a transaction or nothing, for committed readers; each one ends
   failover,      // a paused or isolated node is replaced within a quarter of Kafka's timeouts
   steady,        // no leader changes, and nobody is fenced or leaves an ISR
+  leader_acks,   // `acked` holds for acks=1 too
+  resumes,       // with one sick node, every partition commits again within ten seconds
 };
-inline constexpr std::size_t checker_count = 15;
+inline constexpr std::size_t checker_count = 17;
 
 struct Scenario {
   std::string name;
@@ -86,6 +94,7 @@ struct Scenario {
   Range clients{4, 8};  // per cluster
   Range topics{1, 3};
   Range partitions{1, 4};
+  Range segment_bytes;  // of the writers' topics; 0: the node's setting
   Range value_bytes{20, 400};
   Range pause_us{5'000, 150'000};  // between two messages of one writer
   // More clients of each cluster, and more of its node.
@@ -98,6 +107,7 @@ struct Scenario {
   Range movers;
   Range agers;
   Range keepers;
+  Range table_keepers;
   Range members;  // of consumer groups
   Range share_workers;
   Range streams_members;
@@ -105,6 +115,7 @@ struct Scenario {
   Range copiers;
   Range electors;  // more than none: the first controller votes alone, and others join and leave
   Range log_dirs{1, 1};
+  Range metadata_dir;  // 1: the metadata log has a directory of its own
   enum class Codecs : std::uint8_t { all, none } codecs = Codecs::all;  // of writers
   std::vector<std::pair<std::string, Range>> settings;                  // of the node, drawn once
   std::vector<FaultRule> faults;
@@ -115,7 +126,7 @@ struct Scenario {
 
 std::string_view checker_name(Checker checker);
 
-inline constexpr std::size_t scenario_range_count = 28;
+inline constexpr std::size_t scenario_range_count = 31;
 // The words of a scenario file that have one range each.
 using NamedRanges = std::array<std::pair<std::string_view, Range*>, scenario_range_count>;
 NamedRanges ranges_of(Scenario& scenario);

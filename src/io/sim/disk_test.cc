@@ -266,6 +266,7 @@ TEST_CASE("a bad block fails its reads until it is written again, and a full fol
   World world(9);
   Disk& disk = world.add_machine({.name = "m"}).disk();
   REQUIRE(disk.make_directories("/data").has_value());
+  REQUIRE(disk.sync_directory("/").has_value());
   REQUIRE(disk.put("/data/f", std::string(10'000, 'x')));
   const InodePtr file = *disk.open("/data/f", OpenMode::read_write);
   REQUIRE(disk.break_block("/data/f", 5'000));

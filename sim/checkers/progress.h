@@ -1,0 +1,12 @@
+// The checker `resumes`: one sick node stops no partition for more than ten seconds.
+#pragma once
+
+#include "io/sim/world.h"
+#include "workloads/workload.h"
+
+namespace highwater::sim {
+
+// A node is sick from now on, for `lasts`. No other fault may overlap.
+void expect_writes_to_resume(io::sim::World& world, Workload& workload, Duration lasts);
+
+}  // namespace highwater::sim
