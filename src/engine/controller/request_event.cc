@@ -30,9 +30,9 @@ class RequestEvent final : public ControllerEvent {
   }
   void reject(const controller::Refusal& why) override {
     operation_->reject(why);
-    was_inactive_ = why.error == api::ErrorCode::not_controller;
+    outcome_ = why.error == api::ErrorCode::not_controller ? LocalOutcome::not_active : LocalOutcome::answered;
   }
-  void respond() override { done_(was_inactive_); }
+  void respond() override { done_(outcome_); }
 
  private:
   std::shared_ptr<ControllerOperation> operation_;
@@ -40,7 +40,7 @@ class RequestEvent final : public ControllerEvent {
   Instant deadline_;
   std::size_t size_;
   OperationDone done_;
-  bool was_inactive_ = false;
+  LocalOutcome outcome_ = LocalOutcome::answered;
 };
 
 }  // namespace

@@ -21,8 +21,9 @@ class ControllerOperation {
   virtual void reject(const controller::Refusal& why) = 0;
 };
 
-// Called once the response is final. `was_inactive`: it failed because this node is not the active controller.
-using OperationDone = std::move_only_function<void(bool was_inactive)>;
+// Passed on once the response is final. `not_active`: it failed because this node is not the active controller.
+enum class LocalOutcome : std::uint8_t { answered, not_active };
+using OperationDone = std::move_only_function<void(LocalOutcome)>;
 
 std::unique_ptr<ControllerEvent> make_request_event(std::shared_ptr<ControllerOperation> operation,
                                                     std::string principal, Instant deadline, std::size_t request_bytes,

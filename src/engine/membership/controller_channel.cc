@@ -30,10 +30,10 @@ class TypedRequest final : public ControllerRequest {
 
   void submit(const LocalController& local, OperationDone done) override {
     if constexpr (is_voter_change<Request>) {
-      local.voters.submit(request_, [this, kept = shared_from_this(), was_inactive = !local.leader.is_active(),
+      local.voters.submit(request_, [this, kept = shared_from_this(), was_active = local.leader.is_active(),
                                      done = std::move(done)](Response response) mutable {
         response_ = std::move(response);
-        done(was_inactive);
+        done(was_active ? LocalOutcome::answered : LocalOutcome::not_active);
       });
     } else {
       ControllerRequest::submit(local, std::move(done));

@@ -18,7 +18,7 @@ void ControllerRouter::send(std::unique_ptr<ControllerRequest> request, Controll
   const std::shared_ptr<ControllerRequest> shared = std::move(request);
   // While this node leads as the only voter, no other controller can become active.
   if (reach == ControllerChannel::Reach::here || driver_.leads_alone()) {
-    shared->submit(local_, [shared](bool) { shared->respond(); });
+    shared->submit(local_, [shared](LocalOutcome) { shared->respond(); });
   } else {
     tasks_.spawn(deliver(shared));
   }
@@ -32,8 +32,8 @@ io::Task<void> ControllerRouter::deliver(std::shared_ptr<ControllerRequest> requ
     auto outcome = Delivery::retry;
     if (local_.leader.is_active()) {
       auto [promise, future] = reactor_.make_future<Delivery>();
-      request->submit(local_, [done = std::move(promise)](bool was_inactive) mutable {
-        done.complete(was_inactive ? Delivery::retry : Delivery::done);
+      request->submit(local_, [done = std::move(promise)](LocalOutcome local) mutable {
+        done.complete(local == LocalOutcome::not_active ? Delivery::retry : Delivery::done);
       });
       outcome = co_await std::move(future);
     } else {
