@@ -8,15 +8,21 @@ export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 
-.PHONY: help setup build run demo test test-full test-parsers lint dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb package-test clean
+.PHONY: help setup-build setup setup-lint build run demo test test-full test-parsers lint dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb package-build package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
 
-setup:
+setup-build:
 	@build_support/setup.sh
 
-build: setup ## install what is missing, build build/release/bin/highwater and its services
+setup:
+	@build_support/setup.sh build_support/test_packages.txt
+
+setup-lint: setup
+	@build_support/setup.sh build_support/lint_packages.txt
+
+build: setup-build ## install what is missing, build build/release/bin/highwater and its services
 	@build_support/build.sh release highwater highwater-services
 
 run: build ## build, start `highwater dev`, say what to do next
@@ -39,7 +45,7 @@ test-parsers: setup ## ASan and UBSan on the modules that parse outside input
 lint: python ## ruff, mypy, tsc, eslint and clang-tidy
 	@console/check.sh
 	@build_support/build.sh release all
-	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 build_support/tidy/clang_tidy.py build/release
+	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 build_support/tidy/clang_tidy.py build/release $(TIDY)
 
 dev: setup ## quick tree (-O0) with all tests, run the unit tests
 	@build_support/build.sh dev all
@@ -53,11 +59,11 @@ tsan: setup ## TSan tree, run the units
 	@build_support/build.sh tsan all
 	@ctest --test-dir build/tsan -L unit -j $(JOBS)
 
-tidy: setup ## layer rules, our linter, clang-format, clang-tidy; then code size by module
+tidy: setup-lint ## layer rules, our linter, clang-format, clang-tidy; then code size by module
 	@build_support/build.sh dev all
 	@build_support/tidy/run.sh
 
-python: setup ## ruff and mypy over our Python; both come from PyPI once
+python: setup-lint ## ruff and mypy over our Python; both come from PyPI once
 	@build_support/python/check.sh
 
 sim: setup ## simulator: SEED=n replays one, SEEDS=n runs many and adds to sim/ledger.txt
@@ -106,12 +112,14 @@ install: ## program, tools, man pages, completion and service below PREFIX=/usr/
 uninstall: ## remove what `make install` put there; configuration and data stay
 	@packaging/uninstall.sh "$(PREFIX)" "$(DESTDIR)"
 
-deb: build ## a package for Debian 12 in build/deb
-	@build_support/setup.sh packaging/packages.txt
-	@build_support/build.sh release highwater_client highwater_serde highwater_streams
+deb: package-build ## packages for Debian 12 in build/deb: the product, and its debug symbols
 	@packaging/deb.sh
 
-package-test: build ## install, start, upgrade and remove the package in a Debian 12 of its own (needs root)
+package-build:
+	@build_support/setup.sh packaging/packages.txt
+	@build_support/build.sh package highwater highwater-services highwater_client highwater_serde highwater_streams
+
+package-test: package-build ## install, start, upgrade and remove the package in a Debian 12 of its own (needs root)
 	@tests/package/run.sh
 
 clean: ## remove build/

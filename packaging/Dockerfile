@@ -4,13 +4,13 @@
 #   docker run -v ./server.properties:/etc/highwater/server.properties ... highwater server --format-empty /etc/highwater/server.properties
 # It also takes the variables and mounts of the apache/kafka image: see docs/installation.md.
 FROM debian:bookworm-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make
+RUN apt-get update && apt-get install -y --no-install-recommends git make
 WORKDIR /source
 COPY . .
 RUN make deb
 
 FROM debian:bookworm-slim
-COPY --from=build /source/build/deb/*.deb /tmp/
+COPY --from=build /source/build/deb/highwater_*.deb /tmp/
 # The user has a number that volumes and Kubernetes (runAsNonRoot) can name.
 RUN groupadd --gid 1000 highwater \
  && useradd --uid 1000 --gid 1000 --home-dir /var/lib/highwater --shell /usr/sbin/nologin highwater \

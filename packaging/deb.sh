@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# deb.sh: makes build/deb/highwater_VERSION_ARCH.deb of the release build. Needs nothing but Debian packages, and leaves the tree as
-# it is. VERSION is that of CMakeLists.txt and the number of commits, so that a newer build is an upgrade.
+# deb.sh [BUILD]: makes build/deb/highwater_VERSION_ARCH.deb, and highwater-dbgsym with the line numbers, of build/package or BUILD.
+# Needs nothing but Debian packages, and leaves the tree as it is.
+# VERSION is that of CMakeLists.txt and the number of commits, so that a newer build is an upgrade.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 release=$(sed -n 's/^project(highwater VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
@@ -8,6 +9,7 @@ commits=$(git rev-list --count HEAD 2> /dev/null || echo 0)
 version=${VERSION:-$release+$commits}
 commit=$(git rev-parse --short=12 HEAD 2> /dev/null || echo "a tree without history")
 
+build=$(realpath "${1:-build/package}")
 work=build/deb/work
 rm -rf "$work"
 mkdir -p "$work"
@@ -20,7 +22,7 @@ highwater ($version) unstable; urgency=medium
  -- $(sed -n 's/^Maintainer: //p' packaging/debian/control)  $(date -R -d "@$(git log -1 --format=%ct 2> /dev/null || date +%s)")
 END
 log=$PWD/build/deb.log
-if ! (cd "$work" && SOURCE=$OLDPWD DESTINATION=$OLDPWD/build/deb DEB_RULES_REQUIRES_ROOT=no debian/rules binary) > "$log" 2>&1; then
+if ! (cd "$work" && SOURCE=$OLDPWD BUILD=$build DESTINATION=$OLDPWD/build/deb DEB_RULES_REQUIRES_ROOT=no debian/rules binary) > "$log" 2>&1; then
   tail -n 30 "$log"
   echo "The package was not built; the whole output is in build/deb.log." >&2
   exit 1

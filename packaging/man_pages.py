@@ -87,7 +87,7 @@ def main() -> int:
     programs, folder = sys.argv[1:3]
     os.makedirs(folder, exist_ok=True)
     said = subprocess.run([os.path.join(programs, "highwater"), "--version"], capture_output=True, text=True, check=True)
-    version = said.stdout.split()[-1]
+    version = said.stdout.split()[1]
     for name in sorted(os.listdir(programs)):
         if name != "highwater" and not name.startswith(("kafka-", *SERVICE_NAMES)):
             continue

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh: makes a Debian 12 below build/package, which stays for the next time, and an older and a newer package of the release
+# run.sh: makes a Debian 12 below build/package-test, which stays for the next time, and an older and a newer package of the package
 # build; then package_test.py. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -8,14 +8,13 @@ if [ "$(id -u)" -ne 0 ]; then
   exit 1
 fi
 build_support/setup.sh packaging/packages.txt tests/package/packages.txt
-build_support/build.sh release highwater highwater_client highwater_serde highwater_streams
 rm -rf build/deb
 VERSION=0.0.1 packaging/deb.sh
 packaging/deb.sh
 old=build/deb/highwater_0.0.1_$(dpkg --print-architecture).deb
-new=$(find build/deb -name '*.deb' ! -name "${old##*/}")
+new=$(find build/deb -name 'highwater_*.deb' ! -name "${old##*/}")
 
-debian=build/package/debian
+debian=build/package-test/debian
 if [ ! -e "$debian.complete" ]; then
   echo "making a Debian 12 in $debian"
   rm -rf "$debian"

@@ -124,7 +124,8 @@ class NodeProcess final : public SignalListener {
                                                security->instructions(address)));
       writer_.write_plain(fmt::format(
           "\nHighwater is ready. Clients connect to {0}, with any Kafka client. Data is in {1}.\nThree commands to try "
-          "in another terminal:\n\n  echo 'hello:water' | kcat -P -b {0} -t first -K :\n  kcat -C -b {0} -t first -o "
+          "in another terminal, with Debian's package kcat:\n\n  echo 'hello:water' | kcat -P -b {0} -t first -K :\n  "
+          "kcat -C -b {0} -t first -o "
           "beginning -e -K :\n  kcat -G readers -b {0} -X auto.offset.reset=earliest first\n\nThe last one reads as "
           "a group and goes on where it stopped. Stop the node with ^C.\n\n",
           address, config_.settings.log_dirs.front()));
