@@ -138,7 +138,13 @@ list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
-highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads TEST_DEPS io/linux)
+set(version_source ${CMAKE_BINARY_DIR}/generated/version.cc)
+add_custom_target(version BYPRODUCTS ${version_source} COMMAND ${CMAKE_COMMAND} -DVERSION=${PROJECT_VERSION}
+  -DOUTPUT=${version_source} -P ${CMAKE_SOURCE_DIR}/build_support/cmake/write_version.cmake)
+pkg_check_modules(ABSL_SYMBOLIZE REQUIRED IMPORTED_TARGET GLOBAL absl_symbolize)
+highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source}
+  TEST_DEPS io/linux)
+add_dependencies(node_daemon version)
 highwater_room(node/launcher DEPS foundation/base io/linux)
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
   engine/integrity engine/log_dirs node node/config)
@@ -148,7 +154,7 @@ highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
 add_executable(highwater ${main_sources})
 target_link_libraries(highwater PRIVATE node_format node_init node_process node_scripts tools)
-foreach(room node_process node_scripts highwater)
+foreach(room node_process node_scripts)
   target_compile_definitions(${room} PRIVATE HIGHWATER_VERSION="${PROJECT_VERSION}")
 endforeach()
 # Under the names of Apache's scripts the program is those scripts.

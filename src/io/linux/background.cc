@@ -1,8 +1,7 @@
 #include "io/linux/background.h"
 
-#include <csignal>
-
 #include "foundation/base/check.h"
+#include "io/linux/start_thread.h"
 
 namespace highwater::io {
 
@@ -12,13 +11,7 @@ bool Background::full() {
 }
 
 bool Background::start_thread() {
-  // Signals belong to the thread that runs the loop.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  started_ = pthread_create(&thread_, nullptr, &Background::enter, this) == 0;
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  started_ = io::start_thread(thread_, &Background::enter, this);
   return started_;
 }
 

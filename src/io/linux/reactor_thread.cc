@@ -2,8 +2,9 @@
 
 #include <pthread.h>
 
-#include <csignal>
 #include <latch>
+
+#include "io/linux/start_thread.h"
 
 namespace highwater::io {
 
@@ -16,12 +17,7 @@ void* ReactorThread::enter(void* self) {
 
 std::unique_ptr<ReactorThread> ReactorThread::start(std::unique_ptr<LinuxReactor> reactor, const char* name) {
   std::unique_ptr<ReactorThread> started(new ReactorThread(std::move(reactor), name));
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  const bool runs = pthread_create(&started->thread_, nullptr, enter, started.get()) == 0;
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  const bool runs = start_thread(started->thread_, enter, started.get());
   if (!runs) started->thread_ = 0;
   return runs ? std::move(started) : nullptr;
 }

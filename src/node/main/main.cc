@@ -11,6 +11,8 @@
 #include <span>
 
 #include "foundation/base/utf8.h"
+#include "node/daemon/crash_report.h"
+#include "node/daemon/version.h"
 #include "node/format/accept_loss_verb.h"
 #include "node/format/feature_verbs.h"
 #include "node/format/format_verb.h"
@@ -223,7 +225,7 @@ std::vector<std::string> without_short_equals(const std::vector<std::string>& ar
 
 int run(std::vector<std::string> arguments) {
   CLI::App app("Highwater: a log server that speaks Kafka 4.3", "highwater");
-  app.set_version_flag("--version", std::string("highwater ") + HIGHWATER_VERSION + " (Kafka 4.3)");
+  app.set_version_flag("--version", fmt::format("highwater {} (Kafka 4.3)\ncommit {}", release_version, build_commit));
   app.require_subcommand(1);
   Verb verb;
   DevOptions dev;
@@ -275,6 +277,7 @@ void take_standard_descriptors() {
 int main(int argc, char** argv) {
   using namespace highwater::node;
   take_standard_descriptors();
+  install_crash_report("highwater");
   std::signal(SIGXFSZ, SIG_IGN);  // a file at its limit of size (ulimit -f) fails the write, not the program
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
   if (const auto status = exec_service_verb(argc > 0 ? argv[0] : "", arguments)) return *status;

@@ -12,6 +12,8 @@
 #include <exception>
 
 #include "io/linux/paths.h"
+#include "node/daemon/crash_report.h"
+#include "node/daemon/version.h"
 #include "node/launcher/service_verbs.h"
 #include "services/main/dev_services.h"
 #include "services/main/service_process.h"
@@ -69,12 +71,17 @@ int dispatch(std::span<const Verb> verbs, const std::string& name, std::span<con
 }  // namespace
 
 int run_program(std::span<const Verb> verbs, int argc, char** argv) {
+  node::install_crash_report("highwater-services");
   std::signal(SIGXFSZ, SIG_IGN);
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
   if (words.empty() || words[0] == "--help" || words[0] == "-h") {
     fmt::print("highwater-services implements these commands:\n");
     for (const Verb& verb : verbs) fmt::print("  highwater {}\n", verb.name);
     return words.empty() ? 1 : 0;
+  }
+  if (words[0] == "--version") {
+    fmt::print("highwater-services {}\ncommit {}\n", node::release_version, node::build_commit);
+    return 0;
   }
   try {
     return dispatch(verbs, words[0], std::span(words).subspan(1));

@@ -1,6 +1,6 @@
 #include "io/linux/identity/blocking_worker.h"
 
-#include <csignal>
+#include "io/linux/start_thread.h"
 
 namespace highwater::io {
 
@@ -58,14 +58,8 @@ bool BlockingWorker::start_thread() {
     static_cast<BlockingWorker*>(self)->loop();
     return nullptr;
   };
-  // Signals belong to the program's own threads.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
   pthread_t thread{};
-  if (pthread_create(&thread, nullptr, enter, this) == 0) thread_ = thread;
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (io::start_thread(thread, enter, this)) thread_ = thread;
   return thread_.has_value();
 }
 
