@@ -27,4 +27,4 @@ target_link_libraries(sim_world_test PRIVATE sim_world doctest_main)
 # A handful of seeds, small enough for sanitizers, each run twice.
 add_test(NAME sim_seeds COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds 17 --jobs 2 --twice)
 add_test(NAME sim_world COMMAND sim_world_test)
-set_tests_properties(sim_seeds sim_world PROPERTIES LABELS sim TIMEOUT 1800)
+set_tests_properties(sim_seeds sim_world PROPERTIES LABELS sim TIMEOUT 1800 COST 200)

@@ -30,7 +30,7 @@ add_executable(endurance endurance/main.cc)
 target_link_libraries(endurance PRIVATE client_library)
 add_test(NAME endurance COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/endurance/endurance.py --seconds 10 --rate 500
          --binary $<TARGET_FILE:highwater> --program $<TARGET_FILE:endurance>)
-set_tests_properties(endurance PROPERTIES LABELS blackbox TIMEOUT 1200)
+set_tests_properties(endurance PROPERTIES LABELS blackbox TIMEOUT 1200 COST 100)
 add_executable(own_client interop/own_client/main.cc)
 target_link_libraries(own_client PRIVATE client io_linux)
 add_executable(library_round_trip interop/library_round_trip/main.cc)
@@ -42,7 +42,7 @@ add_test(NAME hostile_flood COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/fl
          $<TARGET_FILE:highwater> $<TARGET_FILE:flood> --seconds 8)
 add_test(NAME hostile_long_requests COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/long_requests_test.py
          $<TARGET_FILE:highwater>)
-set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200)
+set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200 COST 100)
 add_custom_target(blackbox_programs)
 add_dependencies(blackbox_programs highwater highwater_client endurance flood)
 

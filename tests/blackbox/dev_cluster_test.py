@@ -6,17 +6,18 @@ import shutil
 import signal
 import unittest
 
-from harness import Node, NodeTest, run
+from harness import NodeTest, run
 from kafka_wire import Connection
 from waiting import PATIENCE, until
 
+from node import NodeProcess
 from servers import free_ports
 
 NODES = (1, 2, 3)
 
 
 class DevCluster(NodeTest):
-    def cluster(self, port: int) -> Node:
+    def cluster(self, port: int) -> NodeProcess:
         node = self.begin("dev", "--data", self.data, "--port", str(port), "--nodes", "3")
         node.wait_for("Highwater is ready")
         return node
@@ -25,7 +26,7 @@ class DevCluster(NodeTest):
         """For clients: the second one is a controller's."""
         return {1: first, 2: first + 2, 3: first + 3}
 
-    def processes(self, cluster: Node) -> dict[int, int]:
+    def processes(self, cluster: NodeProcess) -> dict[int, int]:
         """The latest of each node."""
         told = re.findall(r"(?m)^  node (\d) +process (\d+)|^Node (\d) is back as process (\d+)", cluster.output)
         return {int(first or again): int(process or new) for first, process, again, new in told}
