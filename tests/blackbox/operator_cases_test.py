@@ -56,7 +56,7 @@ class OperatorCases(NodeTest):
             self.assertEqual(client.create_topic("listed", 200), 0)
             self.assertEqual(speaker.call(LIST_OFFSETS, 5, request)["Topics"][0]["Partitions"][0]["ErrorCode"], 0)
 
-    def test_the_only_replica_leads_again_on_a_new_disk(self):
+    def test_the_only_replica_leads_again_on_a_new_disk_once_the_loss_is_accepted(self):
         with Cluster(self.folder, BINARY, None, {1: "highwater", 3: "highwater"}) as cluster:
             cluster.create_topic("solo", [[3]])
             node = cluster.nodes[3]
@@ -66,6 +66,11 @@ class OperatorCases(NodeTest):
             cluster_id = Path(node.data, "meta.properties").read_text().partition("cluster.id=")[2].split()[0]
             shutil.rmtree(node.data)
             node.format(cluster_id)
+            node.start()
+            until(PATIENCE, "the loss being logged", lambda: "solo-0 is suspect" in node.process.output)
+            self.assertEqual(placement_of(cluster, "solo").leader, -1)
+            node.stop()
+            self.assertIn("solo-0: the loss is accepted", run("accept-loss", "-c", node.config, "--all").stdout)
             node.start()
             until(PATIENCE, "a leader again", lambda: placement_of(cluster, "solo").leader == 3)
             until(PATIENCE, "a warning", lambda: "Unclean leader election for solo-0" in cluster.nodes[CONTROLLER].process.output)

@@ -12,9 +12,7 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::string_view name_ending = ".set-aside.log";  // kafka-dump-log reads it as a segment
 constexpr std::string_view unfinished_ending = ".tmp";
-constexpr std::size_t topic_length_max = 180;  // so that the name fits a directory entry
 constexpr std::size_t chunk_bytes = std::size_t{1} << 20;
 constexpr std::uint64_t reserve_bytes_max = std::uint64_t{5} << 30;
 constexpr std::uint64_t deleted_bytes_max = std::uint64_t{1} << 30;
@@ -30,15 +28,14 @@ std::string root_of(const Partition& partition) {
 }
 
 std::string file_name(const Partition::Identity& identity, Offset from, WallTime now) {
-  const std::string partition = partition_directory_name(identity.topic.substr(0, topic_length_max), identity.id.index);
-  return offset_file_name(from, fmt::format(".{}.{}{}", partition, now.ms, name_ending));
+  return set_aside_file_name(identity.topic, identity.id.index, from, now.ms);
 }
 
 // Nothing for any other file.
 std::optional<WallTime> time_in_name(std::string_view name) {
   if (name.ends_with(unfinished_ending)) name.remove_suffix(unfinished_ending.size());
-  if (!name.ends_with(name_ending) || !parse_offset_file_name(name).has_value()) return std::nullopt;
-  name.remove_suffix(name_ending.size());
+  if (!name.ends_with(set_aside_ending) || !parse_offset_file_name(name).has_value()) return std::nullopt;
+  name.remove_suffix(set_aside_ending.size());
   name.remove_prefix(name.rfind('.') + 1);
   WallTime time;
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), time.ms);
