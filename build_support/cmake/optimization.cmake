@@ -1,21 +1,24 @@
-# The optimization level of each target in a Release tree. Optimizing is most of the compile time, so only code that runs per
-# record, batch or request gets the preset's -O2. docs/performance.md has the effect on the build and on the benchmarks.
-set(HIGHWATER_COLD_FLAGS "-O1" CACHE STRING "flags of the modules that run per administrative request or at the start")
-set(HIGHWATER_COMMAND_FLAGS "-O0" CACHE STRING "flags of the commands that send a few requests and print the result")
+# The optimization level of each target in a Release tree. Only code that runs per record, batch or partition gets the preset's
+# -O2. The rest is optimized for size, which takes a third less time. It is not left at -O0, because the linker keeps one copy
+# of each template instance, and that copy may serve the produce path.
+set(HIGHWATER_COLD_LEVEL "-Oz" CACHE STRING "optimization of the code that runs per administrative request or at the start")
 set(HIGHWATER_UNOPTIMIZED "" CACHE STRING "regular expression of the targets to compile file by file at -O0, for quick edits")
 
 # Regular expressions of target names.
 set(highwater_cold_targets
-  "^machines_(configs|controller|raft|balance|auto_balance|liveness|sasl)$"
-  "^sim_(checked|world)$")
-set(highwater_command_targets "^NONE$")
+  "^tools" "^highwater$" "^node_(config|format|init|process|scripts|launcher|daemon)$" "^auth_" "^machines_sasl$"
+  "^client_(admin|health|balance)$" "^engine_(membership|quorum|auto_balance|liveness)$" "^sim_(checked|world)$"
+  "^services_(main|cli|console)$" "^services_registry_(cli|compatibility)$" "^services_connect_(cli|config|cluster|rest)$"
+  "^services_sql_(syntax|catalog|plan|engine|testing|shell)$")
 # Tests run against the optimized product code. Optimizing them would cost far more than it saves when they run.
-set(highwater_test_targets "_test$" "(^|_)test_" "_fuzz$" "^fuzz_" "^doctest_main$" "^golden_fill$")
-# The first tests the optimizer; the others are product code.
-set(highwater_optimized_targets "^toolchain_test$" "^tools_(consumer|producer)_perf_test$")
+set(highwater_test_targets "_test$" "(^|_)test_" "_fuzz$" "^fuzz_" "^doctest_main$" "^golden_fill$"
+  "^(admin|consumer|share|login|streams|topic_log)_api$")
+# Exceptions to both lists: a test of the optimizer, and the tools that move records.
+set(highwater_optimized_targets "^toolchain_test$"
+  "^tools_(cli|traffic|stored|verify|dump_log|console_(producer|consumer)|(consumer|producer)_perf_test|e2e_latency)$")
 
 function(highwater_optimization_flags result target)
-  foreach(class optimized test command cold)
+  foreach(class optimized test cold)
     list(JOIN highwater_${class}_targets "|" ${class})
   endforeach()
   set(flags "")
@@ -24,10 +27,8 @@ function(highwater_optimization_flags result target)
   elseif(NOT CMAKE_BUILD_TYPE STREQUAL Release OR target MATCHES "${optimized}")
   elseif(target MATCHES "${test}")
     set(flags -O0)
-  elseif(target MATCHES "${command}")
-    separate_arguments(flags UNIX_COMMAND "${HIGHWATER_COMMAND_FLAGS}")
   elseif(target MATCHES "${cold}")
-    separate_arguments(flags UNIX_COMMAND "${HIGHWATER_COLD_FLAGS}")
+    set(flags ${HIGHWATER_COLD_LEVEL})
   endif()
   set(${result} ${flags} PARENT_SCOPE)
 endfunction()

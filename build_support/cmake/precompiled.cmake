@@ -1,4 +1,4 @@
-# Half of a unit's compile time would go to parsing headers and instantiating the classes that they use. Each group of targets
+# Much of a unit's compile time goes to parsing headers and instantiating the classes that they use. Each group of targets
 # shares a precompiled header with what most of them include. A file still includes what it uses: clang-tidy and the preset
 # `dev` see none of our headers precompiled.
 set(highwater_system_headers
@@ -42,11 +42,11 @@ function(highwater_precompiled_header result target)
       break()
     endif()
   endforeach()
-  # Clang refuses a precompiled header that was made with optimization where there is none.
+  # Clang refuses a precompiled header of another optimization level.
   get_target_property(options ${target} COMPILE_OPTIONS)
-  list(FILTER options INCLUDE REGEX "^-O0$")
-  if(options AND NOT CMAKE_CXX_FLAGS_RELEASE STREQUAL -O0)
-    string(APPEND name _plain)
+  list(FILTER options INCLUDE REGEX "^-O")
+  if(options AND NOT CMAKE_CXX_FLAGS_RELEASE STREQUAL options)
+    string(REPLACE - _ name ${name}${options})
   endif()
   set(${result} ${name} PARENT_SCOPE)
   if(TARGET ${name})
