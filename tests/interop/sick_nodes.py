@@ -87,7 +87,8 @@ def stalled_leader(cluster: SickCluster, fault: str, role: str) -> Finding:
     lost = len(cluster.lost(steady)) + len(cluster.lost(late))
     return lost == 0 and failover < FAULT_SECONDS, (
         f"{FAULT_SECONDS} s {fault} of a leader on a {role}: {lost} of {len(steady.acknowledged) + len(late.acknowledged)} acks=1 records lost, "
-        f"last acknowledgement {max(last, 0):.1f} s into the fault, leader {'kept' if kept else 'replaced'}; acks=all failed over in {failover:.1f} s")
+        f"last acknowledgement {max(last, 0):.1f} s into the fault, leader {'kept' if kept else 'replaced'}; "
+        f"acks=all failed over in {failover:.1f} s")
 
 
 @contextlib.contextmanager

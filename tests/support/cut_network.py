@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import socket
+import struct
 import threading
 from collections.abc import Iterable, Mapping
 from typing import Self
@@ -14,15 +15,22 @@ from node import BOTH, Node, Settings
 from relay import hang_up
 from servers import Apache
 
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
+INODE_POSITION = 84  # in a response: nlmsghdr, then inet_diag_msg
+
 
 def socket_name(local_port: int, remote_port: int) -> str | None:
-    """What /proc/PID/fd shows for this end of a TCP connection."""
-    for table in glob.glob("/proc/net/tcp*"):
-        with open(table, encoding="ascii") as lines:
-            for fields in map(str.split, lines):
-                if fields[1].endswith(f":{local_port:04X}") and fields[2].endswith(f":{remote_port:04X}") and fields[9] != "0":
-                    return f"socket:[{fields[9]}]"
-    return None
+    """What /proc/PID/fd shows for this end of a TCP connection on loopback. Asks sock_diag(7), because reading /proc/net/tcp
+    takes seconds after a test that has closed many connections."""
+    loopback = socket.inet_aton("127.0.0.1")
+    query = struct.pack("=BBxxi", socket.AF_INET, socket.IPPROTO_TCP, -1)
+    query += struct.pack(">HH16s16sIq", local_port, remote_port, loopback, loopback, 0, -1)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHHII", 16 + len(query), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0) + query)
+        response = kernel.recv(4096)
+    if struct.unpack_from("=H", response, 4)[0] != SOCK_DIAG_BY_FAMILY:
+        return None
+    return f"socket:[{struct.unpack_from('=I', response, INODE_POSITION)[0]}]"
 
 
 def holds(pid: int, name: str | None) -> bool:
