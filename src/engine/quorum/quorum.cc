@@ -87,7 +87,7 @@ struct Quorum::Impl {
   ControllerRouter router;
   ControllerRegistration registration;
   std::optional<LivenessMonitor> liveness;
-  std::optional<DiskMonitor> disk_monitor;
+  std::optional<MetadataDiskMonitor> disk_monitor;
 };
 
 Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger)
@@ -129,7 +129,7 @@ io::Task<Result<void>> Quorum::Impl::start() {
   const bool is_only_voter = driver.raft().is_only_voter();
   auto caught_up = replication.start();
   if (options.is_controller) driver.start_timer();
-  disk_monitor.emplace(DiskMonitor::Deps{reactor, options, metadata_log, driver, follower, log});
+  disk_monitor.emplace(MetadataDiskMonitor::Deps{reactor, options, metadata_log, driver, follower, log});
   if (liveness_options.floor > Duration{}) {
     liveness.emplace(
         LivenessMonitor::Deps{reactor, options, images, link, driver, events, active_controller.broker_connections(),

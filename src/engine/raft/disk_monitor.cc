@@ -18,12 +18,12 @@ constexpr std::uint64_t free_bytes_min = 64 << 10;
 
 }  // namespace
 
-DiskMonitor::DiskMonitor(Deps deps)
+MetadataDiskMonitor::MetadataDiskMonitor(Deps deps)
     : deps_(std::move(deps)), in_memory_task_(deps_.reactor.ready()), task_(deps_.reactor.ready()) {
   task_.spawn(run());
 }
 
-io::Task<void> DiskMonitor::run() {
+io::Task<void> MetadataDiskMonitor::run() {
   const raft::Raft& raft = deps_.driver.raft();
   for (;;) {
     const Duration interval = raft.is_only_voter() ? single_voter_interval : check_interval;
@@ -37,13 +37,13 @@ io::Task<void> DiskMonitor::run() {
 
 // As long as a leader goes on without a majority. A leader whose disk was slow already at its election gets longer:
 // no faster voter won, so a successor would be as slow.
-Duration DiskMonitor::stall_limit() const {
+Duration MetadataDiskMonitor::stall_limit() const {
   const Duration usual = std::max(Duration{deps_.options.times.fetch_timeout.nanoseconds / 2 * 3}, stall_limit_min);
   if (!deps_.driver.leads()) return usual;
   return std::max(usual, std::min(deps_.driver.last_persist_time() * 2, stall_limit_max));
 }
 
-io::Task<std::optional<std::string>> DiskMonitor::find_fault() {
+io::Task<std::optional<std::string>> MetadataDiskMonitor::find_fault() {
   const MetadataLog& log = deps_.metadata_log;
   const std::optional<Instant> oldest = log.oldest_write();
   const bool is_same_write = std::exchange(oldest_write_, oldest) == oldest && oldest.has_value();
@@ -59,7 +59,7 @@ io::Task<std::optional<std::string>> DiskMonitor::find_fault() {
   co_return std::nullopt;
 }
 
-void DiskMonitor::report(const std::optional<std::string>& fault) {
+void MetadataDiskMonitor::report(const std::optional<std::string>& fault) {
   if (!fault.has_value()) {
     deps_.log.info("The metadata disk is usable again");
   } else if (!deps_.options.is_controller) {

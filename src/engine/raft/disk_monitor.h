@@ -12,7 +12,7 @@
 
 namespace highwater::engine {
 
-class DiskMonitor {
+class MetadataDiskMonitor {
  public:
   struct Deps {
     io::Reactor& reactor;
@@ -23,7 +23,7 @@ class DiskMonitor {
     Logger log;
   };
   // Runs until it is destroyed. The driver must be initialized.
-  explicit DiskMonitor(Deps deps);
+  explicit MetadataDiskMonitor(Deps deps);
 
  private:
   io::Task<void> run();
