@@ -2,8 +2,6 @@
 
 import glob
 import os
-import shutil
-import threading
 import unittest
 
 from harness import BINARY, NodeTest
@@ -16,22 +14,16 @@ from servers import free_port
 from waiting import PATIENCE, until
 
 IDS = (1, 2, 3)
+BROKER_CLIENTS = -1
+TOPIC_ALREADY_EXISTS = 36
 
 
 class ListenerCut(CuttableQuorum):
-    """Holds back what other nodes send to one broker's listener. The connections that it opens itself still work."""
-
-    blocked_port = None
-    reopened = threading.Event()
+    """What any node sends to a broker's listener counts as sent by BROKER_CLIENTS, so that it can be cut alone."""
 
     def forward(self, source, sink, way):
-        def receive(size):
-            data = source.recv(size)
-            if sink.getpeername()[1] == self.blocked_port:
-                self.reopened.wait()
-            return data
-
-        super().forward(type("Source", (), {"recv": staticmethod(receive)}), sink, way)
+        is_to_broker = any(sink.getpeername()[1] == node.port for node in self.brokers())
+        super().forward(source, sink, (BROKER_CLIENTS, way[1]) if is_to_broker else way)
 
 
 class ControllerFaults(NodeTest):
@@ -40,8 +32,7 @@ class ControllerFaults(NodeTest):
         self.http = {number: free_port() for number in IDS}
         self.quorum = self.enterContext(ListenerCut(self.folder, BINARY, None, dict.fromkeys(IDS, "highwater")))
         self.addCleanup(self.disk.heal)
-        self.quorum.environment = self.disk.environment
-        self.members = self.quorum.members
+        self.members = self.quorum.nodes
         for number, member in self.members.items():
             member.environment = self.disk.environment
             self.quorum.configure(member, {"min.insync.replicas": "2", "highwater.cores": "1", "highwater.node.silence.min.ms": "1000",
@@ -72,11 +63,10 @@ class ControllerFaults(NodeTest):
         self.wait_logged(sick, "The metadata log is repaired")
         [kept] = glob.glob(metadata + ".*-stray")
         self.assertEqual(os.path.getsize(os.path.join(kept, f"{0:020}.log")), 500)
-        shutil.rmtree(kept)
         # The repaired voter is needed for a majority.
         self.quorum.kill(other)
         with Connection(self.members[sick].port) as client:
-            until(PATIENCE, "a new topic", lambda: client.create_topic("after", 1) in (0, 36))
+            until(PATIENCE, "a new topic", lambda: client.create_topic("after", 1) in (0, TOPIC_ALREADY_EXISTS))
 
     def test_a_broker_that_no_peer_reaches_leads_again_only_when_they_do(self):
         self.start(replica_lag_time_max_ms="3600000", highwater_follower_silence_max_ms="0")
@@ -86,10 +76,9 @@ class ControllerFaults(NodeTest):
             until(PATIENCE, f"probes from broker {number}", lambda number=number: any(
                 labels["role"] == "broker" and labels["peer"] == str(cut)
                 for labels, _ in Scrape(self.http[number]).samples.get("highwater_peer_silent", [])))
-        self.addCleanup(self.quorum.reopened.set)
-        self.quorum.blocked_port = self.members[cut].port
+        self.quorum.cut([BROKER_CLIENTS], [cut])
         self.assertNotEqual(wait_for_new_leader(self.quorum, "orders", cut), cut)
-        self.quorum.reopened.set()
+        self.quorum.heal()
         until(PATIENCE, f"broker {cut} leading again", lambda: leader_on(self.members[cut], "orders") == cut and takes_write(self.members[cut], "orders"))
 
 

@@ -10,10 +10,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 from cell import run_alone  # noqa: E402
-from clusters import placements_on  # noqa: E402
+from clusters import Cluster, placements_on  # noqa: E402
 from faulty_disk import FaultyDisk  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
-from quorums import Quorum  # noqa: E402
+from node import BOTH  # noqa: E402
 from servers import Apache  # noqa: E402
 from waiting import PATIENCE, until  # noqa: E402
 
@@ -21,27 +21,26 @@ APACHE, HARMED, LAGGING = 1, 2, 3
 TOPIC_ALREADY_EXISTS = 36
 
 
-def create(quorum: Quorum, topic: str) -> None:
-    with Connection(quorum.members[APACHE].port) as connection:
+def create(quorum: Cluster, topic: str) -> None:
+    with Connection(quorum.nodes[APACHE].port) as connection:
         until(PATIENCE, f"the creation of {topic}", lambda: connection.create_topic(topic, 1) in (0, TOPIC_ALREADY_EXISTS))
 
 
-def wait_known(quorum: Quorum, topic: str) -> None:
-    until(PATIENCE, f"{topic} on node {HARMED}", lambda: bool(placements_on(quorum.members[HARMED], topic)))
+def wait_known(quorum: Cluster, topic: str) -> None:
+    until(PATIENCE, f"{topic} on node {HARMED}", lambda: bool(placements_on(quorum.nodes[HARMED], topic)))
 
 
 def run(binary: str, apache: Apache, folder: str) -> str:
     disk = FaultyDisk(folder)
-    with Quorum(folder, binary, apache, {APACHE: "apache", HARMED: "highwater", LAGGING: "highwater"}, dynamic=True) as quorum:
-        harmed = quorum.members[HARMED]
-        quorum.start()
+    with Cluster(folder, binary, apache, {APACHE: "apache", HARMED: "highwater", LAGGING: "highwater"}, roles=BOTH, dynamic=True) as quorum:
+        harmed = quorum.nodes[HARMED]
         quorum.kill(LAGGING)
         create(quorum, "before")
         quorum.kill(HARMED)
         os.truncate(os.path.join(harmed.metadata, f"{0:020}.log"), 0)
-        quorum.environment = disk.environment
+        harmed.environment = disk.environment
         quorum.start([HARMED, LAGGING])
-        quorum.environment = None
+        harmed.environment = None
         wait_known(quorum, "before")
         if quorum.leader() != APACHE:
             raise RuntimeError("a voter that lacked records was elected")

@@ -101,7 +101,9 @@ io::Task<void> raise_again_and_again(TestNode& node) {
     auto error = co_await raise(node);
     CHECK(error == 0);
     CHECK(node.image().kraft_version() == 1);
-    if (!node.witness.acknowledged.contains("raised")) co_await node.create("raised");
+    // An earlier process may have created it and ended before the response.
+    if (node.image().find_topic("raised") == nullptr) co_await node.create("raised");
+    node.witness.acknowledged.insert("raised");
     co_await node.process.reactor(0).sleep_until(node.process.reactor(0).now() + Duration::from_ms(5));
   }
   co_await node.end();

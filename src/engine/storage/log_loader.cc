@@ -87,8 +87,6 @@ bool LogLoader::lost_below_synced_offset(Offset end) const {
 Failure LogLoader::ends_too_early(const Segment* segment, Offset end) {
   std::string text = fmt::format("{} ends at offset {}, although everything below {} was flushed; nothing was changed",
                                  segment != nullptr ? segment->log.path() : store_.directory_, end, synced_offset());
-  if (!plan_.finds_losses)
-    text += ". To go on with what is there, stop the node and remove recovery-point-offset-checkpoint";
   return segment != nullptr ? damaged(*segment, end, std::move(text)) : damaged(std::move(text));
 }
 
