@@ -84,7 +84,9 @@ struct Change {
     for (const NodeId node : replicas) {
       if (may_lead(node)) return {node, false};
     }
-    const bool follows_kafka = !rules.compares_logs || HW_PLANTED("last_leader_is_elected");
+    // Cutting damage away loses records only where the shorter log can be elected.
+    const bool follows_kafka =
+        !rules.compares_logs || HW_PLANTED("last_leader_is_elected") || HW_PLANTED("damage_taken_for_torn_write");
     const bool nobody_eligible = follows_kafka && rules.elr_enabled && elr.empty() && isr.empty();
     if (nobody_eligible && partition.last_known_elr.size() == 1 && accepts(partition.last_known_elr[0])) {
       return {partition.last_known_elr[0], true};
