@@ -44,14 +44,15 @@ def choose(folder, kind):
 
 
 def older_content(path, older):
-    """A file that only grows was once a prefix of itself. Any other comes from the earlier copy of its folder."""
+    """A file that only grows was once a prefix of itself. Any other comes from the earlier copy of its folder; a snapshot is
+    written once under the name of its offset, so it has no older copy."""
     if path.suffix == ".log":
         batches = list(split_batches(path.read_bytes()))
         return b"".join(batches[: len(batches) // 2])
     if size := ENTRY_BYTES.get(path.suffix):
         return path.read_bytes()[: path.stat().st_size // size // 2 * size]
-    earlier = filled(older, path.suffix)[-1:] if path.suffix in (".snapshot", ".checkpoint") else [older / path.name]
-    return earlier[0].read_bytes() if earlier and earlier[0].exists() else None
+    earlier = older / path.name
+    return earlier.read_bytes() if earlier.exists() else None
 
 
 def flipped_content(path):

@@ -86,7 +86,7 @@ def make_image(folder, binary, stop, partitions):
     with cluster_in(folder, binary) as cluster, contextlib.ExitStack() as stack:
         cluster.start()
         for topic in {partition.topic for partition in partitions}:
-            topics.create(cluster, topic, sum(partition.topic == topic for partition in partitions))
+            topics.create(cluster, topic, sum(partition.topic == topic for partition in partitions), topics.segment_bytes(partitions))
         writer = topics.Writer(cluster, partitions, stack)
         writer.load(0, count // 2)
         writer.delete_before(10)

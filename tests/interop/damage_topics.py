@@ -12,9 +12,10 @@ from group_client import Speaker
 from kafka_wire import Connection, crc32c, varint
 from waiting import PATIENCE, until
 
-PRODUCE, FETCH, LIST_OFFSETS, METADATA, CREATE_TOPICS, DELETE_RECORDS, ELECT_LEADERS = 0, 1, 2, 3, 19, 21, 43
+PRODUCE, FETCH, LIST_OFFSETS, CREATE_TOPICS, DELETE_RECORDS, ELECT_LEADERS = 0, 1, 2, 19, 21, 43
 PLAIN, COMPACTED, LATE = "packages", "latest", "created-last"
 SETTINGS = {PLAIN: {}, COMPACTED: {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01"}, LATE: {}}
+RETRIABLE = txn_client.AGAIN | {7, 13, 20, 56}  # a timeout, the network, too few replicas, storage
 CONTROL, EARLIEST, BATCH_RECORDS = 0x20, -2, 20
 
 
@@ -67,8 +68,14 @@ def speaker_of(node):
     return contextlib.closing(Speaker(node.port))
 
 
-def create(cluster, topic, count):
-    settings = {"internal.segment.bytes": "100000", "index.interval.bytes": "1000", "retention.ms": "-1", **SETTINGS[topic]}
+def segment_bytes(partitions):
+    """Small, but a batch must fit, and a few entries of the index are very large."""
+    sizes = [[len(key) + len(value) + 20 for key, value in partition.source] for partition in partitions]
+    return max(100_000, *(sum(own[at : at + BATCH_RECORDS]) + 100 for own in sizes for at in range(len(own))))
+
+
+def create(cluster, topic, count, segment=100_000):
+    settings = {"internal.segment.bytes": str(segment), "index.interval.bytes": "1000", "retention.ms": "-1", **SETTINGS[topic]}
     request = {"timeoutMs": 60_000, "Topics": [{
         "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1, "Configs": [{"Name": key, "Value": value} for key, value in settings.items()],
         "Assignments": [{"PartitionIndex": index, "BrokerIds": [1, 2, 3]} for index in range(count)]}]}
@@ -102,7 +109,7 @@ def produce(speaker, batches, transactional_id=None):
     answer = speaker.call(PRODUCE, 12, {"TransactionalId": transactional_id, "Acks": -1, "TimeoutMs": 30_000, "TopicData": topics})
     parts = {(topic["Name"], part["Index"]): part for topic in answer["Responses"] for part in topic["PartitionResponses"]}
     if errors := {part["ErrorCode"] for part in parts.values()} - {0}:
-        raise NotYet(f"a write gets the errors {errors}")
+        raise (NotYet if errors <= RETRIABLE else Wrong)(f"a write gets the errors {errors}")
     return [parts[partition.topic, partition.index]["BaseOffset"] for partition, _ in batches]
 
 
@@ -119,21 +126,36 @@ def patiently(attempt):
 
 class Writer:
     def __init__(self, cluster, partitions, stack):
-        self.partitions = partitions
-        for partition in partitions:
-            patiently(lambda partition=partition: require_first_leads(cluster, partition))
+        self.cluster, self.partitions = cluster, partitions
+        self.elect_first()
         self.first = cluster.nodes[1]
         self.leader = stack.enter_context(speaker_of(self.first))
         txn_client.find_coordinator(self.leader, "loader")
         found = self.leader.call(txn_client.FIND_COORDINATOR, 4, {"KeyType": 1, "CoordinatorKeys": ["loader"]})["Coordinators"][0]
         self.producer = txn_client.Producer(stack.enter_context(speaker_of(cluster.nodes[found["NodeId"]])), "loader", True)
-        if error := self.producer.begin():
+        if error := self.producer.begin(timeout_ms=900_000):
             raise Wrong(f"InitProducerId gets error {error}")
+
+    def elect_first(self):
+        for partition in self.partitions:
+            patiently(lambda partition=partition: require_first_leads(self.cluster, partition))
+
+    def on_first(self, request):
+        """On a busy machine node 1 can lose its leaderships."""
+
+        def attempt():
+            try:
+                return request()
+            except NotYet:
+                self.elect_first()
+                raise
+
+        return patiently(attempt)
 
     def write(self, pairs_of, producer, transactional_id, commits):
         written = [(partition, pairs) for partition in self.partitions if (pairs := pairs_of(partition.source))]
         batches = [(partition, batch_of(pairs, producer, txn_client.TRANSACTIONAL if transactional_id else 0)) for partition, pairs in written]
-        offsets = patiently(lambda: produce(self.leader, batches, transactional_id))
+        offsets = self.on_first(lambda: produce(self.leader, batches, transactional_id))
         for (partition, pairs), (_, batch), offset in zip(written, batches, offsets, strict=True):
             partition.end = offset + len(pairs) + bool(transactional_id)
             if commits:
@@ -161,15 +183,20 @@ class Writer:
     def delete_before(self, offset):
         plain = [partition for partition in self.partitions if partition.topic == PLAIN]
         request = {"TimeoutMs": 60_000, "Topics": [{"Name": PLAIN, "Partitions": [{"PartitionIndex": each.index, "Offset": offset} for each in plain]}]}
-        if plain and any(part["ErrorCode"] for part in self.leader.call(DELETE_RECORDS, 1, request)["Topics"][0]["Partitions"]):
-            raise Wrong("DeleteRecords fails")
+
+        def delete():
+            if errors := {part["ErrorCode"] for part in self.leader.call(DELETE_RECORDS, 1, request)["Topics"][0]["Partitions"]} - {0}:
+                raise NotYet(f"DeleteRecords gets the errors {errors}")
+
+        if plain:
+            self.on_first(delete)
         for partition in plain:
             partition.start = offset
 
     def wait_committed(self):
         """The markers are written after EndTxn has answered."""
         for partition in self.partitions:
-            patiently(lambda partition=partition: fetch(self.leader, partition, partition.end - 1))
+            self.on_first(lambda partition=partition: fetch(self.leader, partition, partition.end - 1))
 
 
 def offset_at(speaker, partition, timestamp):
@@ -187,7 +214,7 @@ def fetch(speaker, partition, offset):
     if part["ErrorCode"]:
         raise NotYet(f"a fetch at offset {offset} gets error {part['ErrorCode']}")
     if part["LastStableOffset"] < partition.end or not part["Records"]:
-        raise NotYet(f"the records end at offset {min(offset, part['LastStableOffset']) if not part['Records'] else part['LastStableOffset']}, not {partition.end}")
+        raise NotYet(f"a fetch at offset {offset} finds the stable end {part['LastStableOffset']}, and {partition.end} were committed")
     return part
 
 
