@@ -10,7 +10,7 @@ import unittest
 from harness import BINARY, NodeTest, run
 
 import damage
-from clusters import Cluster, placement_of
+from clusters import CONTROLLER, Cluster, placement_of
 from config_requests import SET, TOPIC, incremental_alter
 from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
 from waiting import PATIENCE, until
@@ -131,13 +131,11 @@ class ThreeReplicas(unittest.TestCase):
 
     def test_the_same_after_a_crash_before_any_checkpoint(self):
         self.start(HARMS, NO_CHECKPOINTS)
-        for node in self.cluster.brokers():
-            node.process.process.send_signal(signal.SIGSTOP)  # so that none sees another one end
-        for node in self.cluster.brokers():
-            node.kill()
+        for number in (CONTROLLER, 1, 2, 3):
+            self.nodes[number].kill()
         for topic, harm in HARMS.items():
             harm(os.path.join(self.first.data, f"{topic}-0"))
-        for number in (3, 2, 1):
+        for number in (CONTROLLER, 3, 2, 1):
             self.nodes[number].start()
         self.assert_nothing_is_lost()
 
