@@ -184,6 +184,12 @@ Batch AutoBalancer::decide(const Snapshot& snapshot, DiskReports reports) {
     cancel_moves_onto_dead_brokers(snapshot, batch);
     if (batch.cancellations.empty()) cancel_if_stalled(snapshot, reports, batch);
   }
+  // A destination that runs would otherwise be chosen again at once.
+  for (const PartitionName& name : batch.cancellations)
+    for (const NodeId id : partition_at(snapshot, name).adding)
+      if (const auto offline = offline_since_.find(name);
+          offline != offline_since_.end() && offline->second.contains(id))
+        avoided_until_[id] = snapshot.now + snapshot.settings.dead_after;
   // Batches may follow each other within a second, which is too short to measure traffic.
   if (earlier_.empty() ||
       snapshot.now - earlier_.begin()->second.time >= Duration{snapshot.settings.interval.nanoseconds / 2})
@@ -229,7 +235,6 @@ void AutoBalancer::cancel_moves_onto_dead_brokers(const Snapshot& snapshot, Batc
       if (broker.is_up && offline == nullptr) continue;
       awaited[id] = broker.is_up ? "whose new replicas are offline" : "which is down";
       if (!(offline != nullptr ? offline->is_given_up : broker.is_dead) || !partition.can_cancel_move()) continue;
-      if (offline != nullptr) avoided_until_[id] = snapshot.now + snapshot.settings.dead_after;
       if (batch.cancellation_cause.empty())
         batch.cancellation_cause = fmt::format("waited for broker {}, {}", id, awaited[id]);
       is_cancelled = true;

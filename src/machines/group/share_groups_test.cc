@@ -109,10 +109,11 @@ TEST_CASE("a share group initializes only new partitions, and forgets deleted to
   REQUIRE(job.calls.size() == 1);
   CHECK(job.calls[0].partition.index == 2);
   node.pass_ms(1000);
-  CHECK(shared_partitions(share_beat(node, "a", 3)) == node.partitions("one", {0, 1, 2}));
+  const auto response = share_beat(node, "a", 3);
+  CHECK(shared_partitions(response) == node.partitions("one", {0, 1, 2}));
   node.remove_topic("one");
   CHECK(node.reloaded()->machine.share_partitions("g").empty());
-  CHECK(shared_partitions(share_beat(node, "a", 4)).empty());
+  CHECK(shared_partitions(share_beat(node, "a", response.member_epoch)).empty());
 }
 
 TEST_CASE("a partition that is added to a topic of a share group starts at offset 0, also in a retry") {
