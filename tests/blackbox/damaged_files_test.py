@@ -6,7 +6,8 @@ import shutil
 import signal
 import unittest
 
-from harness import Node, NodeTest, run
+from harness import NodeTest, run
+from node import NodeProcess as Node
 
 from config_requests import SET, TOPIC, incremental_alter
 from kafka_wire import fetch_when_led, produce_when_led

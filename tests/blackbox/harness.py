@@ -10,8 +10,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from node import NodeProcess as Node  # noqa: E402
-from node import format_directories, write_config  # noqa: E402
+from node import NodeProcess, format_directories, write_config  # noqa: E402
 from waiting import PATIENCE  # noqa: E402
 
 BINARY = os.path.abspath(os.environ.get("HIGHWATER", "build/release/bin/highwater"))
@@ -41,7 +40,7 @@ class NodeTest(unittest.TestCase):
         if arguments[:1] == ("dev",) and not services and "--no-services" not in arguments:
             arguments += ("--no-services",)
         self.begun += 1
-        node = Node([*before, program, *arguments], os.path.join(self.folder, f"node{self.begun}.log"))
+        node = NodeProcess([*before, program, *arguments], os.path.join(self.folder, f"node{self.begun}.log"))
         self.addCleanup(node.kill)
         return node
 
