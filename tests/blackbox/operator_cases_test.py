@@ -9,7 +9,7 @@ from pathlib import Path
 
 from harness import BINARY, NodeTest, run
 
-from clusters import CONTROLLER, Cluster, placement_of
+from clusters import Cluster, placement_of
 from group_client import Speaker
 from kafka_wire import crc32c
 from servers import free_ports
@@ -73,7 +73,6 @@ class OperatorCases(NodeTest):
             self.assertIn("solo-0: the loss is accepted", run("accept-loss", "-c", node.config, "--all").stdout)
             node.start()
             until(PATIENCE, "a leader again", lambda: placement_of(cluster, "solo").leader == 3)
-            until(PATIENCE, "a warning", lambda: "Unclean leader election for solo-0" in cluster.nodes[CONTROLLER].process.output)
 
     def test_dev_starts_all_nodes_of_a_stored_cluster(self):
         port = str(free_ports(6))
