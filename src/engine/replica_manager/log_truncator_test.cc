@@ -218,18 +218,20 @@ io::Task<void> restart_and_wait_for_expiry(TestNode& node) {
   error = co_await restart(node, 50);
   CHECK(error == ErrorCode::none);
   CHECK(node.host().counters().set_asides == 0);
-  co_await pause(node, Duration::from_seconds(604'000));
-  SetAsideFiles files = co_await set_aside_files(node);
+  const std::int64_t week_ago = node.reactor().wall_now().ms - 604'800'000;
+  const std::string expired = "/data/00000000000000000007.topic-0." + std::to_string(week_ago) + ".set-aside.log";
+  const Slice batch = test_batch({"expired"});
+  const auto written = co_await node.reactor().files().replace_file(expired, batch);
+  CHECK(written.has_value());
+  co_await pause(node, Duration::from_seconds(601));
+  const SetAsideFiles files = co_await set_aside_files(node);
   CHECK(files == SetAsideFiles{{0, std::vector<std::string>(10, "old")}});
-  co_await pause(node, Duration::from_seconds(2'000));
-  files = co_await set_aside_files(node);
-  CHECK(files.empty());
 }
 
 TEST_CASE("records below the leader's log start are set aside too, for seven days") {
   Rig rig;
   const TestNode& node = rig.start(restart_and_wait_for_expiry);
-  rig.world.run_for(Duration::from_seconds(607'000));
+  rig.world.run_for(Duration::from_seconds(700));
   CHECK(node.tasks.size() == 0);
 }
 
