@@ -1,5 +1,6 @@
 """Three combined nodes: the active controller's disk fails, a voter's metadata log is damaged, a broker's listener is cut off."""
 
+import contextlib
 import glob
 import os
 import unittest
@@ -22,7 +23,9 @@ class ListenerCut(CuttableQuorum):
     """What any node sends to a broker's listener counts as sent by BROKER_CLIENTS, so that it can be cut alone."""
 
     def forward(self, source, sink, way):
-        is_to_broker = any(sink.getpeername()[1] == node.port for node in self.brokers())
+        is_to_broker = False
+        with contextlib.suppress(OSError):  # the connection is closed already
+            is_to_broker = sink.getpeername()[1] in {node.port for node in self.brokers()}
         super().forward(source, sink, (BROKER_CLIENTS, way[1]) if is_to_broker else way)
 
 
