@@ -88,7 +88,7 @@ done
 for sample in "$here"/*.properties; do
   config=$etc/highwater/${sample##*/}
   if [ -e "$destination$config" ]; then
-    echo "$config stays as it is."
+    echo "Keeping the existing $config."
   else
     install -D -m 644 "$sample" "$destination$config"
   fi

@@ -59,7 +59,7 @@ def commands_of(program: str, words: tuple[str, ...], commands: list[str]) -> li
 def page_of(program: str, version: str) -> str:
     name = os.path.basename(program)
     page = help_text.ask(program)
-    about = page.about or "script of Apache Kafka, for this server"
+    about = page.about or "Apache Kafka's script of this name, for Highwater"
     about = about.removeprefix("Highwater: ").split(". ")[0].rstrip(".")
     lines = [f'.TH {name.upper()} 1 "" "Highwater {version}"', ".SH NAME", f"{escape(name)} \\- {escape(about)}", ".SH SYNOPSIS"]
     for usage in page.synopsis or [f"{name} [OPTION]..."]:
@@ -74,7 +74,7 @@ def page_of(program: str, version: str) -> str:
     if commands := [command for command in page.commands if command not in [other.name for other in others]]:
         lines += [".SH COMMANDS", *commands_of(program, (), commands)]
     if others:
-        lines += [".SH TOOLS", "With names and pages of their own:"]
+        lines += [".SH TOOLS", "These have their own names and manual pages:"]
     for other in others:
         lines += [".TP", f".BR {escape(f'kafka-{other.name}')} (1)", sentence(other.text)]
     text = "\n".join(lines) + "\n"

@@ -35,7 +35,7 @@ class Init(NodeTest):
         done = run("init", "--from", self.config(num_partitions="none"))
         self.assertEqual(done.returncode, 78, done.stdout)
         self.assertTrue(self.line(done, "num.partitions=none").startswith("refused "))
-        self.assertNotIn("The way there", done.stdout)
+        self.assertNotIn("To switch to Highwater", done.stdout)
 
     def test_an_authorizer_is_refused(self):
         done = run("init", "--from", self.config(authorizer_class_name="a.B"))

@@ -155,7 +155,7 @@ class Installation(NodeTest):
     def test_the_configuration_outlives_a_new_installation_and_the_removal(self) -> None:
         self.configure(1)
         before = self.read("etc/highwater/server.properties")
-        self.assertIn("stays as it is", call("install.sh", BUILD, "/usr", self.root))
+        self.assertIn("Keeping the existing", call("install.sh", BUILD, "/usr", self.root))
         self.assertIn("/var/lib/highwater", call("uninstall.sh", "/usr", self.root))
         self.assertEqual(self.read("etc/highwater/server.properties"), before)
         left = [os.path.join(folder, name) for folder, _, names in os.walk(self.root) for name in names]

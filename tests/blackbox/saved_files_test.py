@@ -48,11 +48,11 @@ class SavedFiles(NodeTest):
     def test_comments_behind_values_are_told(self) -> None:
         for key, value in (("node.id", "1"), ("controller.listener.names", "CONTROLLER"), ("log.dirs", self.data)):
             config = self.config(**{key.replace(".", "_"): f"{value}   # a comment"})
-            self.refused_by_all(config, key, "a comment behind a value")
+            self.refused_by_all(config, key, "a trailing comment")
 
     def test_a_folder_that_is_called_so_is_taken(self) -> None:
         self.data = os.path.join(self.folder, "disk #1")
-        self.refused_by_all(self.config(), "log.dirs", "make it first")
+        self.refused_by_all(self.config(), "log.dirs", "create it first")
         os.mkdir(self.data)
         self.format(self.config())
 

@@ -71,8 +71,8 @@ class Stumbles(NodeTest):
 
     def test_a_topic_that_is_made_by_mistake(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
-        self.assertEqual(self.told(place, "produce", "orders", data="1\n").stderr, "Made topic 'orders'.\n1 record written to 'orders'\n")
-        self.assertIn("Made topic 'ordres'. Did you mean 'orders'?\n", self.told(place, "produce", "ordres", data="1\n").stderr)
+        self.assertEqual(self.told(place, "produce", "orders", data="1\n").stderr, "Created topic 'orders'.\n1 record written to 'orders'\n")
+        self.assertIn("Created topic 'ordres'. Did you mean 'orders'?\n", self.told(place, "produce", "ordres", data="1\n").stderr)
         self.refused(self.told(place, "produce", "my orders", data="lost\n"), 1, "'my orders'", "letters")
 
     def test_a_slip_of_the_keyboard(self) -> None:
@@ -85,20 +85,20 @@ class Stumbles(NodeTest):
                                 (["dev", "--port", "99999"], "--port: Value 99999 not in range 0 to 65535"),
                                 (["dev", "--nodes", "many"], "--nodes: Value many not in range 1 to 9"),
                                 (["server"], "CONFIG is required"),
-                                (["storage"], "what shall it do?"),
+                                (["storage"], "a subcommand is required"),
                                 (["produce", "my", "orders"], "'orders' is a word too many")):
             done = subprocess.run([BINARY, *words], input="", capture_output=True, text=True, timeout=PATIENCE)
             name = "highwater " + words[0]
-            self.assertEqual((done.returncode, done.stderr), (1, f"{name}: {sentence} ({name} --help tells more)\n"))
+            self.assertEqual((done.returncode, done.stderr), (1, f"{name}: {sentence} (see {name} --help)\n"))
 
     def test_a_setting_that_nobody_knows(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
         self.refused(self.told(place, "topic", "create", "orders", "-c", "retention.msec=5"), 1, "retention.msec", "Did you mean 'retention.ms'?")
-        self.refused(self.told(place, "topic", "create", "orders", "-c", "=5"), 1, "A setting is KEY=VALUE, not '=5'")
+        self.refused(self.told(place, "topic", "create", "orders", "-c", "=5"), 1, "A setting must be KEY=VALUE, not '=5'")
 
     def test_a_topic_of_kafka_itself(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
-        self.refused(self.told(place, "produce", "__consumer_offsets", data="1\n"), 1, "only brokers write there")
+        self.refused(self.told(place, "produce", "__consumer_offsets", data="1\n"), 1, "only brokers write to it")
 
     def test_a_variable_that_was_never_set(self) -> None:
         for words, option in ((["topic", "delete", "orders", "-b", ""], "-b"), (["consume", "orders", "-g", ""], "-g"),
@@ -115,7 +115,7 @@ class Stumbles(NodeTest):
         reader = subprocess.Popen([BINARY, "consume", "orders", "-g", "readers", "-b", place], stdout=subprocess.PIPE, text=True)
         assert reader.stdout
         self.assertEqual(reader.stdout.readline(), "1\n")
-        self.refused(self.told(place, "group", "delete", "readers"), 1, "Group 'readers' is being read with")
+        self.refused(self.told(place, "group", "delete", "readers"), 1, "Group 'readers' has active members")
         reader.send_signal(signal.SIGINT)
         reader.communicate(timeout=PATIENCE)
         self.assertEqual(self.told(place, "group", "delete", "readers").returncode, 0)

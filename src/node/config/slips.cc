@@ -17,7 +17,7 @@ using configs::ConfigKey;
 using configs::ValueType;
 
 constexpr std::string_view blanks = " \t";
-constexpr std::string_view quotes_are_read = "the quotes are part of the value, take them away";
+constexpr std::string_view quotes_are_read = "the quotes are part of the value; remove them";
 
 // Java reads the bytes of a file as Latin-1: the quotes of a word processor are three characters each then. Here they
 // are one again.
@@ -53,7 +53,7 @@ std::string_view slip_in(std::string_view read) {
   const std::string typed = as_typed(read);
   const std::string_view value = configs::trim(typed);
   if (in_quotes(value)) return quotes_are_read;
-  if (has_behind(value, "#")) return "a comment behind a value is part of it, give it a line of its own";
+  if (has_behind(value, "#")) return "a trailing comment is part of the value; move it to its own line";
   return {};
 }
 
@@ -62,9 +62,9 @@ std::string_view slip_in_refused(std::string_view read) {
   if (const std::string_view slip = slip_in(read); !slip.empty()) return slip;
   const std::string value = as_typed(read);
   for (const std::string_view mark : {"//", ";", "/*", "--"})
-    if (has_behind(value, mark)) return "a comment behind a value is part of it, give it a line of its own";
+    if (has_behind(value, mark)) return "a trailing comment is part of the value; move it to its own line";
   for (const std::string_view odd : {"\u00A0", "\u2007", "\u202F", "\u200B", "\uFEFF", "\u2013", "\u2014", "\u2212"})
-    if (value.contains(odd)) return "it holds a blank or a dash of a word processor or a web page, type it anew";
+    if (value.contains(odd)) return "it contains a non-ASCII space or dash; retype it";
   return {};
 }
 
@@ -100,10 +100,10 @@ struct Beginning {
   std::string_view cause;
 };
 
-constexpr std::string_view brackets_are_read = "the brackets are part of the value, take them away";
+constexpr std::string_view brackets_are_read = "the brackets are part of the value; remove them";
 constexpr Beginning odd_beginnings[] = {
-    {"file:", "it is a path and no address, write it without file:"},
-    {"=", "the second equals sign is part of the value, take it away"},
+    {"file:", "expected a path, not a URL; remove file:"},
+    {"=", "the second equals sign is part of the value; remove it"},
     {"[", brackets_are_read},
     {"(", brackets_are_read},
     {"\"", quotes_are_read},  // of a list, which ends in another folder
@@ -114,17 +114,17 @@ constexpr Beginning odd_beginnings[] = {
 std::string_view slip_in_folder(std::string_view written) {
   const std::string_view path = configs::trim(written);
   if (const std::string_view slip = slip_in_refused(path); !slip.empty()) return slip;
-  if (swallowed_a_line(path)) return "a backslash at the end of its line joins it with the next one, take it away";
-  if (is_of_windows(path)) return "it is a path of Windows, write one of this machine";
+  if (swallowed_a_line(path)) return "a trailing backslash joins the line with the next one; remove it";
+  if (is_of_windows(path)) return "it is a Windows path; use a path on this machine";
   if (std::ranges::any_of(path, [](char c) { return c >= 0 && c < ' '; }))
-    return "a backslash and the letter behind it are one character, take the backslash away";
+    return "a backslash starts an escape sequence; remove it";
   if (is_unfilled(path))
-    return "it is taken as it stands, write the whole path, or ${env:NAME} for a variable of the environment";
+    return "the value is taken literally; write the full path, or ${env:NAME} for an environment variable";
   for (const auto& [text, cause] : odd_beginnings)
     if (path.starts_with(text)) return cause;
   for (const std::string_view separator : {";/", ":/", " /", "|/", "\uFF0C/", "\u3001/"})
     if (path.contains(separator)) return "directories are separated by commas";
-  if (ends_a_sentence(path)) return "the mark at the end is part of the value, take it away";
+  if (ends_a_sentence(path)) return "the trailing punctuation is part of the value; remove it";
   return {};
 }
 
@@ -189,18 +189,18 @@ Result<void> check_entry(std::string_view name, std::string_view value) {
   const std::string_view slip = is_free_text(*key) ? "" : is_folder ? slip_in_folders(value) : slip_in(value);
   if (slip.empty()) return {};
   return failure(fmt::format("Invalid value {} for configuration {}: {}{}", shown, name, slip,
-                             is_folder ? "; if a folder is to have that name, make it first" : ""));
+                             is_folder ? "; if the directory name is intended, create it first" : ""));
 }
 
 Result<void> check_spelling(const configs::ConfigMap& values) {
   for (const auto& [name, value] : values) {
     if (configs::find_config(configs::Scope::broker, name) != nullptr || is_commented_out(name)) continue;
     if (const ConfigKey* meant = configs::find_respelled(configs::Scope::broker, name); is_missed(values, meant))
-      return failure(fmt::format("Configuration '{}' is not known: {}, write it as {}", name,
-                                 is_ascii(name) ? "capitals and dots count" : "there is a mark in it that nobody sees",
+      return failure(fmt::format("Configuration '{}' is not known: {}; write it as {}", name,
+                                 is_ascii(name) ? "case and dots matter" : "it contains an invisible character",
                                  meant->name));
     if (const ConfigKey* meant = key_cut_by_blank(name, value); is_missed(values, meant))
-      return failure(fmt::format("Configuration '{}' is not known: a key ends at the first blank, write it as {}", name,
+      return failure(fmt::format("Configuration '{}' is not known: a key ends at the first space; write it as {}", name,
                                  meant->name));
     const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
     if (is_missed(values, configs::find_config(configs::Scope::broker, nearest)))
@@ -217,7 +217,7 @@ std::vector<std::string> doubtful_values(const configs::ConfigMap& values) {
     if (key == nullptr || (key->sensitive() && !in_quotes(configs::trim(value)))) continue;  // secrets hold anything
     const std::string_view slip = is_free_text(*key) ? slip_in(value) : "";
     if (!slip.empty())
-      sentences.push_back(fmt::format("Configuration '{}' is set to '{}' as it stands there: {} if they are not meant",
+      sentences.push_back(fmt::format("Configuration '{}' is set to the literal value '{}': {} if this is not intended",
                                       name, key->sensitive() ? "[hidden]" : value, slip));
   }
   return sentences;

@@ -207,7 +207,7 @@ ExitStatus run_format(const FormatArguments& arguments) {
   io::TaskGroup tasks((*reactor)->ready());
   tasks.spawn(format(**reactor, std::move(*options), outcome));
   (*reactor)->run_until([&outcome] { return outcome.has_value(); }, verb_time_max);
-  if (!outcome) return refuse(ExitStatus::error, "formatting took longer than ten minutes and was given up");
+  if (!outcome) return refuse(ExitStatus::error, "formatting timed out after ten minutes");
   if (!*outcome) return refuse(ExitStatus::error, outcome->error().text);
   for (const std::string& line : **outcome) fmt::print("{}\n", line);
   return ExitStatus::clean;

@@ -30,13 +30,13 @@ io::Task<bool> is_locked(io::FileSystem& files, std::string directory) {
 DirectoryVerdict judge_unformatted(const std::string& path,
                                    const io::IoResult<std::vector<io::DirectoryEntry>>& listed) {
   if (!listed && listed.error() == io::IoError::not_found)
-    return {path, DirectoryFate::to_format, "does not exist; formatting makes it"};
+    return {path, DirectoryFate::to_format, "does not exist; formatting creates it"};
   if (!listed) return {path, DirectoryFate::refused, std::string(io::io_error_text(listed.error()))};
   const std::size_t partitions = folders_besides_metadata(*listed);
   if (partitions > 0)
     return {
         path, DirectoryFate::refused,
-        fmt::format("has no meta.properties, but {} folders: it is no directory of a Kafka node, or has lost that file",
+        fmt::format("has no meta.properties, but {} folders: it is not a Kafka log directory, or has lost that file",
                     partitions)};
   return {path, DirectoryFate::to_format, "empty"};
 }
@@ -47,17 +47,18 @@ DirectoryVerdict judge_formatted(const engine::LogDirectory& directory, const Di
   const bool metadata_here = holds(entries, metadata_log);
   if (!own.version_is_current())
     return {directory.path, DirectoryFate::refused,
-            "of a broker in ZooKeeper mode (version=0 in meta.properties): migrate the cluster to KRaft with Apache "
+            "belongs to a broker in ZooKeeper mode (version=0 in meta.properties): migrate the cluster to KRaft with "
+            "Apache "
             "Kafka 3.9 first"};
   // Formatting makes no metadata log where controller.quorum.voters names the voters: the first start does.
   const std::size_t partitions = folders_besides_metadata(entries);
   if (directory.path == question.metadata_directory && !metadata_here && partitions > 0)
     return {directory.path, DirectoryFate::refused,
-            fmt::format("has {} partitions and no {}: metadata.log.dir is another, or that log is lost", partitions,
+            fmt::format("has {} partitions and no {}: metadata.log.dir is wrong, or that log is lost", partitions,
                         metadata_log)};
   if (question.node_id != no_node && own.node_id && *own.node_id != question.node_id)
     return {directory.path, DirectoryFate::refused,
-            fmt::format("is of node {} (meta.properties), the configuration says {}", *own.node_id, question.node_id)};
+            fmt::format("belongs to node {} (meta.properties), but node.id is {}", *own.node_id, question.node_id)};
   return {directory.path, DirectoryFate::taken_over,
           fmt::format("cluster {}, node {}, {} partitions{}, {}", own.cluster_id.value_or("unknown"),
                       own.node_id ? std::to_string(*own.node_id) : "unknown", partitions,
@@ -65,7 +66,7 @@ DirectoryVerdict judge_formatted(const engine::LogDirectory& directory, const Di
                       partitions == 0 && !metadata_here ? "formatted and not started yet"
                       : holds(entries, ".kafka_cleanshutdown")
                           ? "stopped cleanly"
-                          : "not stopped cleanly: its logs are recovered at the start")};
+                          : "not stopped cleanly: its logs will be recovered at startup")};
 }
 
 // One node has one cluster: later directories of another one are refused.
@@ -76,10 +77,10 @@ void check_clusters(const std::vector<engine::LogDirectory>& directories, std::v
     if (directory.state != engine::DirectoryState::formatted) continue;
     if (first == nullptr) first = &directory;
     if (directory.properties.cluster_id != first->properties.cluster_id)
-      verdicts[at] = {
-          directory.path, DirectoryFate::refused,
-          fmt::format("is of cluster {}, but {} is of cluster {}", directory.properties.cluster_id.value_or("unknown"),
-                      first->path, first->properties.cluster_id.value_or("unknown"))};
+      verdicts[at] = {directory.path, DirectoryFate::refused,
+                      fmt::format("belongs to cluster {}, but {} belongs to cluster {}",
+                                  directory.properties.cluster_id.value_or("unknown"), first->path,
+                                  first->properties.cluster_id.value_or("unknown"))};
   }
 }
 

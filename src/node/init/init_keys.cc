@@ -16,20 +16,20 @@ namespace {
 KeyVerdict judge_unknown(const std::string& name, const std::string& value, const configs::ConfigMap& values) {
   if (name.starts_with("zookeeper."))
     return values.contains("process.roles")
-               ? KeyVerdict{name, value, KeyFate::ignored, "there is no ZooKeeper since Kafka 4.0"}
+               ? KeyVerdict{name, value, KeyFate::ignored, "ZooKeeper was removed in Kafka 4.0"}
                : KeyVerdict{name, value, KeyFate::refused,
-                            "there is no ZooKeeper since Kafka 4.0: migrate the cluster to KRaft first"};
+                            "ZooKeeper was removed in Kafka 4.0: migrate the cluster to KRaft first"};
   if (configs::is_authorizer_key(name)) {
     const auto settings = configs::authorizer_settings(values);
     if (!settings && name == configs::super_users_key) return {name, value, KeyFate::refused, settings.error().text};
     if (configs::has_authorizer(values)) return {name, value, KeyFate::acts, ""};
     return {name, value, KeyFate::ignored, "authorizer.class.name is not set"};
   }
-  if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it is for a plug-in, and plug-ins are Java"};
+  if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it configures a Java plug-in"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
   return {name, value, KeyFate::ignored,
-          nearest.empty() ? std::string("Kafka 4.3 does not know it")
-                          : fmt::format("Kafka 4.3 does not know it; did you mean {}?", nearest)};
+          nearest.empty() ? std::string("not a Kafka 4.3 key")
+                          : fmt::format("not a Kafka 4.3 key; did you mean {}?", nearest)};
 }
 
 KeyVerdict judge(const std::string& name, const std::string& value, const configs::ConfigMap& values) {
@@ -37,7 +37,7 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
   if (key == nullptr) return judge_unknown(name, value, values);
   const std::string shown = key->sensitive() ? "[hidden]" : value;
   if (auto checked = check_entry(name, value); !checked)
-    return {name, shown, KeyFate::refused, key->sensitive() ? "not a value of this key" : checked.error().text};
+    return {name, shown, KeyFate::refused, key->sensitive() ? "invalid value" : checked.error().text};
   if (auto checked = configs::check_class(name, configs::trim(value)); !checked)
     return {name, shown, KeyFate::refused, checked.error().text};
   if (name == "remote.log.storage.system.enable" && configs::parse_boolean(value).value_or(false))

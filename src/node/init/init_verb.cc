@@ -88,9 +88,9 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
   std::string dirs;
   for (const std::string& directory : arguments.data) dirs += (dirs.empty() ? "" : ",") + directory;
   if (!dirs.empty()) start += " --override " + quoted("log.dirs=" + dirs);
-  fmt::print("The way there\n");
+  fmt::print("To switch to Highwater\n");
   if (any(DirectoryFate::in_use))
-    fmt::print("  kafka-server-stop.sh --node-id={}    # Apache's: SIGTERM to the process, then wait for its end\n",
+    fmt::print("  kafka-server-stop.sh --node-id={}    # Apache's script; wait until the process exits\n",
                loaded.settings.node_id);
   if (any(DirectoryFate::to_format)) {
     const bool some = any(DirectoryFate::taken_over) || any(DirectoryFate::in_use);
@@ -98,14 +98,14 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
     fmt::print("  highwater format -t {} -c {}{}{}\n",
                some || joins ? "CLUSTER_ID" : "$(highwater format --random-uuid)", quoted(arguments.from),
                loaded.settings.quorum.voters.empty() && loaded.settings.is_controller ? " --standalone" : "",
-               some    ? " --ignore-formatted    # CLUSTER_ID as told above"
+               some    ? " --ignore-formatted    # CLUSTER_ID as shown above"
                : joins ? "    # CLUSTER_ID is in meta.properties of the controller"
                        : "");
-    if (!dirs.empty()) fmt::print("    # with log.dirs={} in the file: formatting reads nothing else\n", dirs);
+    if (!dirs.empty()) fmt::print("    # set log.dirs={} in the file first: format accepts no overrides\n", dirs);
   }
   fmt::print("  highwater server {}\n", start);
-  fmt::print("The way back\n");
-  fmt::print("  kill -TERM PID    # of highwater, then wait for its end: status 0\n");
+  fmt::print("To switch back to Apache Kafka\n");
+  fmt::print("  kill -TERM PID    # highwater's process; wait until it exits with status 0\n");
   fmt::print("  kafka-server-start.sh {}    # Apache's, 4.3 or later\n", start);
 }
 
@@ -118,7 +118,7 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
     return key.fate == KeyFate::refused && loaded.error().text.ends_with(key.why);
   };
   if (!loaded && std::ranges::none_of(keys, explains_failure)) fmt::print("  refused  {}\n", loaded.error().text);
-  if (loaded && !loaded->reading.empty()) fmt::print("How it was read\n  {}\n", fmt::join(loaded->reading, "\n  "));
+  if (loaded && !loaded->reading.empty()) fmt::print("Notes on the file\n  {}\n", fmt::join(loaded->reading, "\n  "));
   const auto names_nothing = [](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && names_directories(key.key);
   };

@@ -55,31 +55,31 @@ void add_log_options(CLI::App& app, LogOptions& log) {
                     {"warn", LogLevel::warn},
                     {"error", LogLevel::error},
                     {"fatal", LogLevel::fatal}},
-             "the least that is logged (info)")
+             "Lowest level that is logged (default: info)")
       ->option_text("LEVEL");
 }
 
 void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
   CLI::App* dev = app.add_subcommand("dev", "Run a broker and all services, without any configuration");
-  dev->add_option("--data", options.data, "Directory of the data (./highwater-data)")->option_text("DIR");
-  dev->add_option("--port", options.port, "Port for clients (9092); 0 lets the system choose")
+  dev->add_option("--data", options.data, "Data directory (default: ./highwater-data)")->option_text("DIR");
+  dev->add_option("--port", options.port, "Client port (default: 9092); 0 picks a free port")
       ->check(CLI::Range(0, 65'535))
       ->option_text("N");
-  dev->add_option("--nodes", options.nodes, "How many nodes the cluster has (1), each with a port and a directory")
+  dev->add_option("--nodes", options.nodes, "Number of nodes (default: 1), each with its own port and directory")
       ->check(CLI::Range(1, 9))
       ->option_text("N");
   dev->add_option("--listen", options.listen,
-                  "Address to listen on (localhost); 0.0.0.0 is every one of this machine, and clients are then told "
+                  "Address to listen on (default: localhost); 0.0.0.0 listens on all interfaces and advertises "
                   "localhost")
       ->option_text("ADDRESS");
   dev->add_flag("--secure", options.secure,
                 "Require TLS and a login; creates a CA, an admin user and client files in DIR-security");
-  dev->add_option("--override", options.overrides, "One configuration key, as often as needed")
+  dev->add_option("--override", options.overrides, "Set a configuration key; can be repeated")
       ->option_text("KEY=VALUE")
       ->allow_extra_args(false);
   CLI::Option* alone = dev->add_flag("--no-services", options.no_services,
-                                     "Leave out the console, Schema Registry, REST proxy, Connect and SQL");
-  dev->add_option("--service-override", options.service_overrides, "One key of a service, such as registry:KEY=VALUE")
+                                     "Do not start the console, Schema Registry, REST proxy, Connect and SQL");
+  dev->add_option("--service-override", options.service_overrides, "Set a key of a service, such as registry:KEY=VALUE")
       ->option_text("SERVICE:KEY=VALUE")
       ->check(check_service_override)
       ->excludes(alone)
@@ -89,37 +89,40 @@ void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
 }
 
 void add_server(CLI::App& app, ServerOptions& options, Verb& verb) {
-  CLI::App* server = app.add_subcommand("server", "Run a node as a server.properties file says");
-  server->add_option("CONFIG", options.config, "The configuration, as Apache Kafka's server.properties")->required();
-  server->add_option("--override", options.overrides, "One configuration key, as often as needed")
+  CLI::App* server = app.add_subcommand("server", "Run a node from a server.properties file");
+  server->add_option("CONFIG", options.config, "Configuration file in the format of Apache Kafka's server.properties")
+      ->required();
+  server->add_option("--override", options.overrides, "Set a configuration key; can be repeated")
       ->option_text("KEY=VALUE")
       ->allow_extra_args(false);
   server->add_flag("--format-empty", options.formats_empty,
-                   "Format log directories when all are empty, of a node that is a cluster by itself");
+                   "Format the log directories of a single-node cluster if all are empty");
   add_log_options(*server, options.log);
   server->callback([&] { verb = [&options] { return run_server(options); }; });
 }
 
 CLI::App* add_format_arguments(CLI::App& app, FormatArguments& arguments) {
-  CLI::App* format = app.add_subcommand("format", "Make the log directories of this node ready for their first start");
+  CLI::App* format = app.add_subcommand("format", "Format the log directories of this node");
   format->add_option("-t,--cluster-id", arguments.cluster_id, "The cluster ID to use")->option_text("ID");
-  format->add_option("-c,--config", arguments.config, "The server.properties of the node")->option_text("FILE");
-  format->add_flag("-g,--ignore-formatted", arguments.ignore_formatted, "Leave formatted directories as they are");
-  format->add_option("-r,--release-version", arguments.release_version, "Release for the initial features (4.3-IV0)")
+  format->add_option("-c,--config", arguments.config, "The node's server.properties")->option_text("FILE");
+  format->add_flag("-g,--ignore-formatted", arguments.ignore_formatted, "Skip directories that are already formatted");
+  format
+      ->add_option("-r,--release-version", arguments.release_version,
+                   "Release that sets the initial feature levels (default: 4.3-IV0)")
       ->option_text("VERSION");
-  format->add_option("-f,--feature", arguments.features, "Level of one feature, as often as needed")
+  format->add_option("-f,--feature", arguments.features, "Set the level of a feature; can be repeated")
       ->option_text("NAME=LEVEL")
       ->allow_extra_args(false);
-  format->add_option("-S,--add-scram", arguments.credentials, "A SCRAM credential to begin with, as often as needed")
+  format->add_option("-S,--add-scram", arguments.credentials, "Add an initial SCRAM credential; can be repeated")
       ->option_text("MECHANISM=[...]")
       ->allow_extra_args(false);
   CLI::Option* standalone =
-      format->add_flag("-s,--standalone", arguments.standalone, "A controller that is a quorum by itself");
+      format->add_flag("-s,--standalone", arguments.standalone, "Make this controller the only voter of a new quorum");
   CLI::Option* none = format->add_flag("-N,--no-initial-controllers", arguments.no_initial_controllers,
-                                       "A node that joins a quorum that exists");
+                                       "Format a node that joins an existing quorum");
   CLI::Option* initial = format
                              ->add_option("-I,--initial-controllers", arguments.initial_controllers,
-                                          "The first voters, as id@host:port:directory, separated by commas")
+                                          "Comma-separated initial voters, each as id@host:port:directory")
                              ->option_text("LIST");
   standalone->excludes(none)->excludes(initial);
   none->excludes(initial);
@@ -147,24 +150,24 @@ struct StorageArguments {
 };
 
 void add_storage(CLI::App& app, StorageArguments& arguments, Verb& verb) {
-  CLI::App* storage = app.add_subcommand("storage", "The verbs of kafka-storage");
+  CLI::App* storage = app.add_subcommand("storage", "Format and inspect log directories, like kafka-storage");
   storage->require_subcommand(1);
   arguments.format.bad_configuration = ExitStatus::error;
   add_format_arguments(*storage, arguments.format)->callback([&] {
     verb = [&arguments] { return format_or_complain(arguments.format); };
   });
-  CLI::App* info = storage->add_subcommand("info", "Tell what the log directories of this node are");
-  info->add_option("-c,--config", arguments.info_config, "The server.properties of the node")
+  CLI::App* info = storage->add_subcommand("info", "Describe the log directories of this node");
+  info->add_option("-c,--config", arguments.info_config, "The node's server.properties")
       ->option_text("FILE")
       ->required();
   info->callback([&] { verb = [&arguments] { return run_info(arguments.info_config); }; });
   storage->add_subcommand("random-uuid", "Print a random UUID")->callback([&verb] { verb = print_random_uuid; });
-  CLI::App* mapping = storage->add_subcommand("version-mapping", "Tell the features of a release");
-  mapping->add_option("-r,--release-version", arguments.release_version, "The release (4.3-IV0)")
+  CLI::App* mapping = storage->add_subcommand("version-mapping", "List the feature levels of a release");
+  mapping->add_option("-r,--release-version", arguments.release_version, "The release (default: 4.3-IV0)")
       ->option_text("VERSION");
   mapping->callback([&] { verb = [&arguments] { return run_version_mapping(arguments.release_version); }; });
-  CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "Tell what a feature level needs");
-  dependencies->add_option("-f,--feature", arguments.features, "Feature and level, as often as needed")
+  CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "List the dependencies of a feature level");
+  dependencies->add_option("-f,--feature", arguments.features, "A feature and its level; can be repeated")
       ->option_text("NAME=LEVEL")
       ->allow_extra_args(false)
       ->required();
@@ -172,21 +175,22 @@ void add_storage(CLI::App& app, StorageArguments& arguments, Verb& verb) {
 }
 
 void add_init(CLI::App& app, InitArguments& arguments, Verb& verb) {
-  CLI::App* init = app.add_subcommand("init", "Tell what happens to the keys and directories of an Apache Kafka node");
-  init->add_option("--from", arguments.from, "The server.properties of the node")->option_text("FILE")->required();
-  init->add_option("--data", arguments.data, "A log directory instead of log.dirs, as often as needed")
+  CLI::App* init =
+      app.add_subcommand("init", "Check whether Highwater can take over an Apache Kafka node; changes nothing");
+  init->add_option("--from", arguments.from, "The node's server.properties")->option_text("FILE")->required();
+  init->add_option("--data", arguments.data, "Use this log directory instead of log.dirs; can be repeated")
       ->option_text("DIR")
       ->allow_extra_args(false);
   init->callback([&] { verb = [&arguments] { return run_init(arguments); }; });
 }
 
 void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) {
-  CLI::App* accept = app.add_subcommand("accept-loss", "Give up the records that logs of a stopped broker have lost");
-  accept->add_option("PARTITION", arguments.partitions, "The logs, each as TOPIC-PARTITION");
-  accept->add_option("-c,--config", arguments.config, "The server.properties of the broker")
+  CLI::App* accept = app.add_subcommand("accept-loss", "Accept the loss of records in the logs of a stopped broker");
+  accept->add_option("PARTITION", arguments.partitions, "Partitions, each as TOPIC-PARTITION");
+  accept->add_option("-c,--config", arguments.config, "The broker's server.properties")
       ->option_text("FILE")
       ->required();
-  accept->add_flag("--all", arguments.all, "Every log that is marked as suspect");
+  accept->add_flag("--all", arguments.all, "All logs that are marked as suspect");
   accept->callback([&] { verb = [&arguments] { return run_accept_loss(arguments); }; });
 }
 
@@ -208,7 +212,7 @@ void add_tools(CLI::App& app, Verb& verb) {
           verb = [name] { return static_cast<ExitStatus>(exec_service_verb("highwater", {&name, 1}).value_or(1)); };
         });
   }
-  add(tools::kafka_tools(), "Tools of Apache Kafka, also as kafka-NAME");
+  add(tools::kafka_tools(), "Apache Kafka tools, also available as kafka-NAME");
 }
 
 // `-t=ID` is -t ID, as argparse4j reads it; CLI11 would take `=ID` for the value.
@@ -224,7 +228,7 @@ std::vector<std::string> without_short_equals(const std::vector<std::string>& ar
 }
 
 int run(std::vector<std::string> arguments) {
-  CLI::App app("Highwater: a log server that speaks Kafka 4.3", "highwater");
+  CLI::App app("Highwater: a streaming platform compatible with Apache Kafka 4.3", "highwater");
   app.set_version_flag("--version", fmt::format("highwater {} (Kafka 4.3)\ncommit {}", release_version, build_commit));
   app.require_subcommand(1);
   Verb verb;
@@ -238,12 +242,12 @@ int run(std::vector<std::string> arguments) {
   add_dev(app, dev, verb);
   add_server(app, server, verb);
   CLI::App* format_verb = add_format_arguments(app, format);
-  format_verb->add_flag("--random-uuid", uuid_asked, "Print an ID for a new cluster, and do nothing else");
+  format_verb->add_flag("--random-uuid", uuid_asked, "Print a new cluster ID and exit");
   format_verb->callback([&] { verb = [&] { return uuid_asked ? print_random_uuid() : format_or_complain(format); }; });
   add_storage(app, storage, verb);
   add_init(app, init, verb);
   add_accept_loss(app, accept_loss, verb);
-  app.add_subcommand("keys", "Tell every configuration key, as Markdown")->callback([&verb] { verb = run_keys; });
+  app.add_subcommand("keys", "List all configuration keys, as Markdown")->callback([&verb] { verb = run_keys; });
   add_tools(app, verb);
   arguments = without_short_equals(arguments);
   try {

@@ -30,9 +30,8 @@ std::string called(const CLI::App& app) {
 }
 
 std::string unknown(const CLI::App& app, std::string_view kind, std::string_view word, std::string_view nearest) {
-  return fmt::format(
-      "{}: there is no {}{}{}", called(app), kind, word,
-      nearest.empty() ? fmt::format("; {} --help tells what there is", called(app)) : suggestion(nearest));
+  return fmt::format("{}: there is no {}{}{}", called(app), kind, word,
+                     nearest.empty() ? fmt::format("; see {} --help", called(app)) : suggestion(nearest));
 }
 
 std::string unknown_verb(const CLI::App& app, const std::string& word) {
@@ -75,7 +74,7 @@ std::string refuse_choice(const std::string& word, const std::vector<std::string
   if (std::ranges::find(choices, lower) != choices.end()) return {};
   NearestWord nearest(lower);
   for (const std::string& choice : choices) nearest.offer(choice);
-  return fmt::format("{} is none of {}{}", word, fmt::join(choices, ", "), suggestion(nearest.found()));
+  return fmt::format("{} is not one of {}{}", word, fmt::join(choices, ", "), suggestion(nearest.found()));
 }
 
 std::string unknown_word(const CLI::App& app, const std::vector<std::string>& arguments) {
@@ -104,7 +103,7 @@ std::string refusal(const CLI::App& app, const std::string& why) {
   const CLI::App* verb = &app;
   while (!verb->get_subcommands().empty()) verb = verb->get_subcommands().front();
   const bool says_nothing = why == CLI::RequiredError("A subcommand").what();
-  return fmt::format("{0}: {1} ({0} --help tells more)", called(*verb), says_nothing ? "what shall it do?" : why);
+  return fmt::format("{0}: {1} (see {0} --help)", called(*verb), says_nothing ? "a subcommand is required" : why);
 }
 
 }  // namespace highwater::node

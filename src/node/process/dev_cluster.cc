@@ -129,13 +129,13 @@ class DevCluster {
   void start(Member& member) {
     member.starts_at.reset();
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0) return fail(fmt::format("node {} has no descriptors left", member.number));
+    if (pipe2(ends, O_CLOEXEC) != 0)
+      return fail(fmt::format("node {} cannot be started: out of file descriptors", member.number));
     std::fflush(nullptr);
     const FirstStart first{cluster_id_, first_voters(), directory_id(cluster_id_, member.number)};
     const pid_t parent = getpid();
     const pid_t child = fork();
-    if (child < 0)
-      return fail(fmt::format("node {} cannot be started: the system has no process for it", member.number));
+    if (child < 0) return fail(fmt::format("node {} cannot be started: cannot create a process", member.number));
     if (child == 0) {
       // ^C is for the parent, which stops the nodes in their order; none outlives it.
       setpgid(0, 0);
@@ -204,7 +204,7 @@ class DevCluster {
         continue;
       }
       member.starts_at = Clock::now() + restart_pause;
-      fmt::print("\nNode {} (process {}) has ended; it starts again in {} s.\n\n", member.number, process,
+      fmt::print("\nNode {} (process {}) exited; restarting it in {} s.\n\n", member.number, process,
                  restart_pause.count());
     }
   }
@@ -278,7 +278,7 @@ int nodes_of_stored_quorum(const DevOptions& options) {
 ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* security) {
   const int last = UINT16_MAX - DevMember{1, options.nodes}.ports() + 1;
   if (options.port == 0 || options.port > last) {
-    fmt::print(stderr, "highwater: --nodes {} takes the ports from --port on: name one from 1 to {}\n", options.nodes,
+    fmt::print(stderr, "highwater: --nodes {} uses consecutive ports: --port must be from 1 to {}\n", options.nodes,
                last);
     return ExitStatus::error;
   }

@@ -75,8 +75,7 @@ void DevServices::supervise() {
   process_ = 0;
   if (kill_at_ != Instant::never()) return;
   const bool restarts = WIFSIGNALED(status) && ++restarts_ <= service_restarts_max;
-  std::fprintf(stderr, "highwater: the services have ended; %s\n",
-               restarts ? "starting them again" : "running without them");
+  std::fprintf(stderr, "highwater: the services exited; %s\n", restarts ? "restarting them" : "running without them");
   if (restarts) spawn();
 }
 

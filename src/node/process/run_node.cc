@@ -112,7 +112,7 @@ class NodeProcess final : public SignalListener {
       if (!started_) node_.give_up_start();
     });
   }
-  void on_quit() override { log_.info("SIGQUIT: there are no threads of a JVM to tell; the node goes on"); }
+  void on_quit() override { log_.info("SIGQUIT ignored: there is no JVM thread dump"); }
 
   void print_first_steps(const DevSecurity* security) {
     for (const BoundListener& listener : node_.listeners()) {
@@ -127,7 +127,7 @@ class NodeProcess final : public SignalListener {
           "in another terminal, with Debian's package kcat:\n\n  echo 'hello:water' | kcat -P -b {0} -t first -K :\n  "
           "kcat -C -b {0} -t first -o "
           "beginning -e -K :\n  kcat -G readers -b {0} -X auto.offset.reset=earliest first\n\nThe last one reads as "
-          "a group and goes on where it stopped. Stop the node with ^C.\n\n",
+          "a group and resumes where it stopped. Stop the node with ^C.\n\n",
           address, config_.settings.log_dirs.front()));
       return;
     }
@@ -185,7 +185,7 @@ class NodeProcess final : public SignalListener {
     if (monitoring_ != nullptr) monitoring_->on_stopping();
     tasks_.spawn(shut_down());
     while (!stopped_) reactor_.run_until([this] { return stopped_.has_value(); }, forever);
-    if (!*stopped_) log_.error("The stop was not clean: {}", stopped_->error().text);
+    if (!*stopped_) log_.error("The shutdown was not clean: {}", stopped_->error().text);
     log_.info("shut down completed");
     return stopped_->has_value();
   }
@@ -258,7 +258,7 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
   }
   for (std::size_t core = 0; core < (*cores)->size(); ++core)
     io::set_dial_options((*cores)->reactor(core), dial_options(config.settings.text));
-  logger.info("Highwater {} speaks Kafka 4.3; {} core(s), files by {}", HIGHWATER_VERSION, (*cores)->size(),
+  logger.info("Highwater {} (Kafka 4.3); {} core(s), file I/O through {}", HIGHWATER_VERSION, (*cores)->size(),
               (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
@@ -291,7 +291,7 @@ ExitStatus load_and_run(const ConfigSources& sources, const LogOptions& log, con
     return run(*config, log, manner, after_signal);
   } catch (const std::system_error& error) {  // of std::thread, before any node exists
     fmt::print(stderr,
-               "highwater: there is no thread for it: {}; raise the limit of processes (ulimit -u, or pids of the "
+               "highwater: cannot create a thread: {}; raise the process limit (ulimit -u, or pids of the "
                "container)\n",
                error.what());
     return ExitStatus::error;

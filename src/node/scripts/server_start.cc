@@ -48,7 +48,7 @@ Side become_daemon(const std::string& console) {
   const int output = open(console.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
   const int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
   if (output < 0 || input < 0) {
-    fmt::print(stderr, "kafka-server-start: {} cannot be written: set LOG_DIR to a folder that can\n", console);
+    fmt::print(stderr, "kafka-server-start: {} cannot be written: set LOG_DIR to a writable directory\n", console);
     return Side::failed;
   }
   const pid_t child = fork();

@@ -98,8 +98,8 @@ int signal_to_send() {
 
 constexpr std::string_view usage =
     "USAGE: kafka-server-stop [--node-id=ID | --process-role=ROLES]\n"
-    "Stops every Highwater node of this machine, or those whose configuration has that node.id or process.roles. The\n"
-    "environment variable SIGNAL names another signal than TERM.\n";
+    "Stops every Highwater node on this machine, or those whose configuration has that node.id or process.roles. The\n"
+    "environment variable SIGNAL selects a signal other than TERM.\n";
 
 // Apache's script takes what it does not know for nothing, and an empty value, as of a variable that is not set, too:
 // it stops all nodes then.
@@ -162,7 +162,7 @@ int run_server_stop(const std::vector<std::string>& arguments) {
     fmt::print("When both node-id and process-role are provided, the value for node-id will take precedence\n");
   const int number = signal_to_send();
   if (number == 0) {
-    fmt::print(stderr, "kafka-server-stop: SIGNAL={} is no signal: use TERM, INT, KILL, HUP or QUIT\n",
+    fmt::print(stderr, "kafka-server-stop: SIGNAL={} is not supported: use TERM, INT, KILL, HUP or QUIT\n",
                std::getenv("SIGNAL"));
     return error;
   }

@@ -26,13 +26,14 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array rules = {
-    ArgumentRule{"topic", "", Takes::text, Need::required, "What to read."},
-    ArgumentRule{"--keys", "-k", Takes::text, Need::none, "Print keys too, and this between key and value."},
-    ArgumentRule{"--new", "-n", Takes::nothing, Need::none, "Only records that come from now on."},
-    ArgumentRule{"--end", "-e", Takes::nothing, Need::none, "Stop where the topic ended when the command began."},
+    ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to read."},
+    ArgumentRule{"--keys", "-k", Takes::text, Need::none,
+                 "Also print keys, with this separator between key and value."},
+    ArgumentRule{"--new", "-n", Takes::nothing, Need::none, "Print only new records."},
+    ArgumentRule{"--end", "-e", Takes::nothing, Need::none, "Stop at the current end of the topic."},
     ArgumentRule{"--count", "-c", Takes::long_integer, Need::none, "Stop after this many records."},
     ArgumentRule{"--group", "-g", Takes::text, Need::none,
-                 "Go on where this group stopped, and share the work with its members."},
+                 "Join this consumer group and resume from its committed offsets."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none, "Print records that have a registered schema as JSON."},
     registry_rule,
     server_rule,
@@ -250,7 +251,7 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
             .output = target.output};
   plan.topics.topics = {topic};
   if (!arguments.has("--end")) return plan;
-  if (plan.consumer.group) return terse("--end and --group do not go together: other members may read the end.");
+  if (plan.consumer.group) return terse("--end cannot be combined with --group: other members may read the end.");
   for (const auto& [index, leader] : found->second.leaders) plan.partitions.insert({topic, index});
   return plan;
 }

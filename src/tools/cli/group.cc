@@ -17,14 +17,14 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array list_rules = {server_rule, config_rule, output_rule};
-constexpr std::array one_rules = {ArgumentRule{"group", "", Takes::text, Need::required, "Its name."}, server_rule,
+constexpr std::array one_rules = {ArgumentRule{"group", "", Takes::text, Need::required, "The group ID."}, server_rule,
                                   config_rule, output_rule};
 constexpr std::array commands = {
-    CommandRule{"list", "All groups.", list_rules},
-    CommandRule{"show", "How far a group has read each partition, and who reads it.", one_rules},
-    CommandRule{"delete", "Forget a group that has no members, and its offsets.", one_rules},
+    CommandRule{"list", "List all groups.", list_rules},
+    CommandRule{"show", "Show a group's offset, lag and consumer for each partition.", one_rules},
+    CommandRule{"delete", "Delete an empty group and its offsets.", one_rules},
 };
-constexpr ProgramRule program{"highwater group", "Lists, shows and deletes groups of consumers.", {}, commands};
+constexpr ProgramRule program{"highwater group", "Lists, shows and deletes consumer groups.", {}, commands};
 
 Outcome<void> list(const Target& target) {
   const auto groups = list_groups(*target.session, {});
@@ -104,7 +104,7 @@ Outcome<void> work(const Arguments& arguments) {
   const Outcome<void> deleted = delete_group(*target->session, name);
   if (!deleted && deleted.error().code == api::ErrorCode::non_empty_group)
     return terse(
-        fmt::format("Group '{0}' is being read with: end its members first (highwater group show {0})", shown(name)));
+        fmt::format("Group '{0}' has active members: stop them first (highwater group show {0})", shown(name)));
   if (!deleted) return deleted;
   say("Deleted group '{}'.\n", shown(name));
   return {};

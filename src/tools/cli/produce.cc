@@ -22,20 +22,21 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array rules = {
-    ArgumentRule{"topic", "", Takes::text, Need::required, "Where the records go."},
-    ArgumentRule{"--keys", "-k", Takes::text, Need::none, "What stands between key and value, as ':' in 'key:value'."},
+    ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to write to."},
+    ArgumentRule{"--keys", "-k", Takes::text, Need::none,
+                 "Separator between key and value, such as ':' in 'key:value'."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none,
                  "Each line is JSON: encode it by the schema of the subject TOPIC-value, and keys by TOPIC-key."},
-    ArgumentRule{"--schema-version", "", Takes::integer, Need::none, "The version of the value's schema (the latest)."},
-    ArgumentRule{"--message", "", Takes::text, Need::none, "The value's Protobuf message (the first)."},
+    ArgumentRule{"--schema-version", "", Takes::integer, Need::none, "Version of the value schema (default: latest)."},
+    ArgumentRule{"--message", "", Takes::text, Need::none, "Protobuf message of the value (default: the first)."},
     ArgumentRule{"--segment", "", Takes::text, Need::none,
                  "Write the committed records of this segment or set-aside file instead."},
-    ArgumentRule{"--partition", "", Takes::integer, Need::none, "The partition for all records (chosen by key)."},
+    ArgumentRule{"--partition", "", Takes::integer, Need::none, "Partition for all records (default: chosen by key)."},
     registry_rule,
     server_rule,
     config_rule,
 };
-constexpr ProgramRule program{"highwater produce", "Writes each line of the standard input as a record.", rules, {}};
+constexpr ProgramRule program{"highwater produce", "Writes each line of standard input as a record.", rules, {}};
 
 constexpr std::size_t line_bytes_max = 256 << 20;
 constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
@@ -164,14 +165,14 @@ Outcome<void> find_topic(Session& session, const std::string& topic) {
     const client::TopicFacts* const facts = refreshed ? session.cluster().topic(topic) : nullptr;
     if (facts != nullptr && facts->error == api::ErrorCode::invalid_topic_exception)
       return terse(
-          fmt::format("No topic can be called '{}': up to 249 letters, digits, '.', '_' and '-' can", shown(topic)));
+          fmt::format("Invalid topic name '{}': use up to 249 letters, digits, '.', '_' and '-'", shown(topic)));
     if (facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty()) break;
     if (facts != nullptr && client::classify(api::ApiKey::metadata, facts->error) == client::ErrorAction::fail)
       return terse(fmt::format("Topic '{}': {} ({})", shown(topic), api::error_text(facts->error),
                                api::error_name(facts->error)));
     if (!attempts.again()) return unknown_name("topic", topic, names_of(*catalog));
   }
-  complain("Made topic '{}'.{}\n", shown(topic), nearest_name(topic, names_of(*catalog)));
+  complain("Created topic '{}'.{}\n", shown(topic), nearest_name(topic, names_of(*catalog)));
   return reach_leaders(session, topic);
 }
 
@@ -197,12 +198,12 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
   if (!settings) return std::unexpected(settings.error());
   const std::string topic = *arguments.text("topic");
   if (api::is_internal_topic(topic))
-    return terse(fmt::format("'{}' is a topic of Kafka itself: only brokers write there", topic));
+    return terse(fmt::format("'{}' is an internal topic: only brokers write to it", topic));
   if (const Outcome<void> found = find_topic(*target->session, topic); !found) return std::unexpected(found.error());
   const Outcome<std::int32_t> partition = partition_of(arguments, *target->session, topic);
   if (!partition) return std::unexpected(partition.error());
   if (segment == nullptr && isatty(STDIN_FILENO) == 1)
-    complain("Each line becomes a record of '{}'; ^D ends.\n", shown(topic));
+    complain("Each line becomes a record of '{}'; press ^D to finish.\n", shown(topic));
   Session& session = *target->session;
   Interruption interruption(session.reactor());
   Writer writer(session, topic, arguments.text("--keys"), *settings, codec->get());

@@ -55,7 +55,7 @@ Outcome<SegmentMessages> SegmentMessages::open(ByteView bytes) {
     }
   }
   if (scanner.end() != records::ScanEnd::clean)
-    return terse(fmt::format("There is no whole batch at byte {}", scanner.position()));
+    return terse(fmt::format("There is no complete batch at byte {}", scanner.position()));
   for (const auto& [producer, batches] : undecided) skip(batches);
   return messages;
 }

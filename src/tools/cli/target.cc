@@ -37,7 +37,8 @@ Outcome<void> refuse_empty(const Arguments& arguments) {
 Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
   Target target;
   const std::string output = arguments.text("--output").value_or("table");
-  if (output != "table" && output != "json") return terse(fmt::format("--output is table or json, not '{}'.", output));
+  if (output != "table" && output != "json")
+    return terse(fmt::format("--output must be table or json, not '{}'.", output));
   if (output == "json") target.output = Output::json;
   if (const Outcome<void> fine = refuse_empty(arguments); !fine) return std::unexpected(fine.error());
   const auto config = arguments.text("--command-config");
@@ -128,7 +129,7 @@ int tell_person(const Refusal& refusal) {
 
 int tell_person(const ProgramRule& program, const Misread& misread) {
   if (misread.help) return tell_misread(program, misread, success);
-  complain("{0}: {1} ({0} --help tells more)\n", program.name, misread.plain.empty() ? misread.text : misread.plain);
+  complain("{0}: {1} (see {0} --help)\n", program.name, misread.plain.empty() ? misread.text : misread.plain);
   return failed;
 }
 

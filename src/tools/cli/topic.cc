@@ -19,9 +19,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr ArgumentRule name_rule{"topic", "", Takes::text, Need::required, "Its name."};
+constexpr ArgumentRule name_rule{"topic", "", Takes::text, Need::required, "The topic name."};
 constexpr std::array list_rules = {
-    ArgumentRule{"--all", "-a", Takes::nothing, Need::none, "Kafka's own topics too."},
+    ArgumentRule{"--all", "-a", Takes::nothing, Need::none, "Include internal topics."},
     server_rule,
     config_rule,
     output_rule,
@@ -29,20 +29,22 @@ constexpr std::array list_rules = {
 constexpr std::array one_rules = {name_rule, server_rule, config_rule, output_rule};
 constexpr std::array create_rules = {
     name_rule,
-    ArgumentRule{"--partitions", "-p", Takes::integer, Need::none, "How many partitions (as the brokers say)."},
-    ArgumentRule{"--replicas", "-r", Takes::short_integer, Need::none, "How many copies of each (as the brokers say)."},
+    ArgumentRule{"--partitions", "-p", Takes::integer, Need::none,
+                 "Number of partitions (default: the brokers' setting)."},
+    ArgumentRule{"--replicas", "-r", Takes::short_integer, Need::none,
+                 "Replication factor (default: the brokers' setting)."},
     ArgumentRule{"--config", "-c", Takes::several, Need::none, "Settings: retention.ms=60000 cleanup.policy=compact."},
     server_rule,
     config_rule,
     output_rule,
 };
 constexpr std::array commands = {
-    CommandRule{"list", "All topics, and how many records they hold.", list_rules},
-    CommandRule{"show", "One topic: who leads its partitions, where they begin and end, what is set.", one_rules},
-    CommandRule{"create", "Make a topic.", create_rules},
+    CommandRule{"list", "List all topics with their record counts.", list_rules},
+    CommandRule{"show", "Show a topic's partitions, leaders, offsets and configuration.", one_rules},
+    CommandRule{"create", "Create a topic.", create_rules},
     CommandRule{"delete", "Delete a topic and its records.", one_rules},
 };
-constexpr ProgramRule program{"highwater topic", "Lists, shows, makes and deletes topics.", {}, commands};
+constexpr ProgramRule program{"highwater topic", "Lists, shows, creates and deletes topics.", {}, commands};
 
 Outcome<std::set<std::string>> known_topics(Session& session) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -156,7 +158,7 @@ Refusal not_made(Session& session, const NewTopic& topic, Refusal said) {
   const Outcome<Catalog> catalog = ask_brokers(session);
   const std::size_t brokers = catalog ? catalog->brokers.size() : 0;
   if (brokers == 0 || static_cast<std::size_t>(replicas) <= brokers) return said;
-  return terse(fmt::format("{} replicas need {} brokers, and this cluster has {}: --replicas {} is the most", replicas,
+  return terse(fmt::format("{} replicas need {} brokers, and this cluster has {}: use --replicas {} or fewer", replicas,
                            replicas, brokers, brokers))
       .error();
 }
@@ -168,13 +170,13 @@ Outcome<void> create(const Target& target, const Arguments& arguments, const std
   for (const std::string& setting : arguments.values("--config")) {
     const std::size_t equals = setting.find('=');
     if (equals == std::string::npos || equals == 0)
-      return terse(fmt::format("A setting is KEY=VALUE, not '{}'.", setting));
+      return terse(fmt::format("A setting must be KEY=VALUE, not '{}'.", setting));
     topic.configs.emplace_back(setting.substr(0, equals), setting.substr(equals + 1));
   }
   Session& session = *target.session;
   const Outcome<Uuid> id = session.call("createTopics", admin::create_topic(session.admin(), topic));
   if (!id) return std::unexpected(not_made(session, topic, id.error()));
-  say("Made topic '{}'.\n", shown(name));
+  say("Created topic '{}'.\n", shown(name));
   return {};
 }
 
