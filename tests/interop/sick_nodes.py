@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync
-from sick_cluster import SickCluster, Writer, sick_cluster
+from leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
+from sick_cluster import SickCluster, Writer, sick_cluster  # noqa: E402
 
 RESUME_SECONDS_MAX = 10
 WATCH_SECONDS = 10
