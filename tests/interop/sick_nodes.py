@@ -45,11 +45,16 @@ def one_bad_disk(cluster: SickCluster, fault: str, role: str) -> Finding:
         f"{fault} disk of the {role}: acks=all resumed after {gap:.1f} s, in sync {back:.1f} s after the repair, {len(lost)} records lost")
 
 
+def controllers_elected(cluster: SickCluster) -> int:
+    """Not the epoch, which also rises when a leader resigns."""
+    return sum(node.process.output.count(f": node {number} leads the metadata quorum") for number, node in cluster.nodes.items())
+
+
 def no_chain(cluster: SickCluster, name: str, harm: Callable[[int], None]) -> Finding:
     controller, topic = cluster.quorum.leader(), name.replace(" ", "-")
     leader = cluster.quorum.others(controller)[0]
     create_led_by(cluster.quorum, topic, leader)
-    epoch, handovers = int(cluster.quorum.describe()["LeaderEpoch"]), cluster.metric("highwater_disk_handovers_total")
+    elections, handovers = controllers_elected(cluster), cluster.metric("highwater_disk_handovers_total")
     with Writer(cluster, topic, -1, leader) as writer:
         writer.wait_for(20)
         harm(leader)
@@ -58,8 +63,9 @@ def no_chain(cluster: SickCluster, name: str, harm: Callable[[int], None]) -> Fi
         cluster.disk.heal()
         writer.wait_for(20)
     lost = cluster.lost(writer)
+    cluster.quorum.leader()
     handovers = cluster.metric("highwater_disk_handovers_total") - handovers
-    elections = int(cluster.quorum.describe()["LeaderEpoch"]) - epoch
+    elections = controllers_elected(cluster) - elections
     return writer.leaders == [leader] and handovers == 0 and elections <= 1 and not lost, (
         f"{name} for {WATCH_SECONDS} s: {len(writer.leaders) - 1} leader changes, {handovers:.0f} handovers, {elections} controller elections, "
         f"{smallest} replicas in sync, {len(lost)} records lost")

@@ -60,6 +60,7 @@ static void delay_sync(int fd) {
 
 static int write_error(int fd) {
   struct fault fault;
+  if (fd <= STDERR_FILENO) return 0;  // tests read the log of the process
   if (applies("full", fd, &fault)) return ENOSPC;
   return applies("unwritable", fd, &fault) ? EIO : 0;
 }
