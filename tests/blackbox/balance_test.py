@@ -142,7 +142,7 @@ class Balance(DocTest):
                                               "highwater.auto.balance.dead.broker.ms": "1000"})
         failing = {number: lab.add_directory(number) for number in (1, 3)}
         self.enterContext(lab)
-        lab.create_topic(TOPIC, [[2, 1 + 2 * (index % 2)] for index in range(16)])
+        lab.create_topic(TOPIC, [[2, 1]] * 8 + [[2, 3]] * 8)
         poll("the topic", lab.placements)
         lab.start_load(0.02)
 

@@ -19,9 +19,12 @@ void apply_logs(Partition& partition, const DiskReports& reports) {
   }
   for (const NodeId id : partition.replicas) {
     const auto report = reports.find(id);
-    if (report == reports.end() || report->second.disks.size() < 2) continue;
-    if (const std::size_t disk = report->second.log_of(partition.name).disk; disk > 0)
-      partition.disks.emplace_back(id, disk);
+    if (report == reports.end() || (report->second.disks.size() < 2 && !report->second.has_failed_directory)) continue;
+    const DiskReport::Log log = report->second.log_of(partition.name);
+    if (log.disk > 0) partition.disks.emplace_back(id, log.disk);
+    // The controller does not know the directory of a log that could not be created, so its metadata does not say this.
+    const bool is_lost = log.bytes < 0 && report->second.has_failed_directory && partition.mobility != Mobility::moving;
+    if (is_lost && partition.offline_on(id) == nullptr) partition.offline.push_back({id});
   }
   for (OfflineReplica& replica : partition.offline)
     if (const auto report = reports.find(replica.broker); report != reports.end())
