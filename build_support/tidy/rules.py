@@ -246,13 +246,13 @@ def names(source):
 
 
 def words(source, forbidden):
-    """docs/words.md: one word per idea; the right-hand words are not written in code."""
+    """docs/words.md: each term has one spelling in code."""
     if not product(source) or not is_cpp(source):
         return
     for number, line in enumerate(source.code_lines, 1):
         for wrong, right in forbidden.items():
             if re.search(rf"\b{re.escape(wrong)}\b", line):
-                yield Finding("words", source.path, number, f"`{wrong}`: this tree says `{right}` (docs/words.md)")
+                yield Finding("words", source.path, number, f"`{wrong}`: spell it `{right}` (docs/words.md)")
 
 
 def rule_numbers(source, known):
