@@ -1,5 +1,7 @@
 #include "engine/storage/segment_extents.h"
 
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/storage/file_names.h"
@@ -108,7 +110,15 @@ io::Task<io::IoStatus> SegmentExtents::save() {
 io::Task<io::IoStatus> SegmentExtents::begin_change(Offset first, Offset last) {
   changing_.emplace(first, last);
   const auto saved = co_await save();
-  co_return saved;
+  if (saved.has_value() || saved.error() != io::IoError::no_space) co_return saved;
+  // Compaction is what frees a full disk, so it goes on without the file.
+  for (const char* ending : {".tmp", ""}) {
+    std::string path = join_path(store_.directory_, extents_name) + ending;
+    const auto removed = co_await store_.shared_.files.file_system().remove(std::move(path));
+    if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
+  }
+  const auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
+  co_return synced;
 }
 
 io::Task<void> SegmentExtents::end_change() {
