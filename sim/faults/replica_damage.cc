@@ -108,7 +108,9 @@ bool ReplicaDamage::choose_metadata_log() {
 // The victim is the last broker to stop, and so the last leader. A sole controller outlasts it.
 void ReplicaDamage::take_down() {
   const auto count = has_ended_ ? 0 : static_cast<std::size_t>(std::max<std::int64_t>(rule_.amount.draw(draws_), 1));
-  is_crash_ = draws_.below(2) == 0;
+  // A table keeper's replica is away for longer than delete.retention.ms. If a crash hid the loss of its newest
+  // tombstones, it would never get them again (docs/repair.md, Limits).
+  is_crash_ = draws_.below(2) == 0 && !place_.topic.starts_with("kt");
   down_.clear();
   for (auto node = nodes_.rbegin(); node != nodes_.rend(); ++node)
     if (*node != victim_ && down_.size() + 1 < count) down_.push_back(*node);

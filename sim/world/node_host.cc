@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 
@@ -116,6 +117,8 @@ class NodeProgram : public io::sim::Program {
     options.node_id = host_->spec_.id;
     options.directories = host_->spec_.settings.log_dirs;
     options.metadata_directory = host_->spec_.settings.metadata_log_dir;
+    if (std::ranges::count(options.directories, options.metadata_directory) == 0)
+      options.directories.push_back(options.metadata_directory);
     const bool is_static = !host_->settings().quorum.voters.empty();
     if (host_->settings().is_controller && !is_static && host_->spec_.votes_first)
       options.standalone_voter = engine::VoterEndpoint{"CONTROLLER", host_->name(), controller_port};
