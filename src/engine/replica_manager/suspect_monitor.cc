@@ -41,9 +41,12 @@ bool has_peers(const HostedPartition& hosted) {
 
 // The metadata at a start may still show the ISR from before the loss.
 bool has_rejoined(const HostedPartition& hosted) {
-  const bool is_current = hosted.suspicion->has_left_isr || hosted.assignment.directory == metadata::lost_directory;
-  return is_current && has_other_leader(hosted) && contains(hosted.assignment.in_sync, self_of(hosted)) &&
-         hosted.partition->has_caught_up();
+  if (!contains(hosted.assignment.in_sync, self_of(hosted))) return false;
+  const bool is_lost = hosted.assignment.directory == metadata::lost_directory;
+  const bool has_left_isr = hosted.suspicion->has_left_isr;
+  // The leader that added it to the ISR may be gone: a reassignment removes the old replicas in the same change.
+  if (hosted.assignment.leader == no_node) return is_lost && has_left_isr;
+  return (is_lost || has_left_isr) && has_other_leader(hosted) && hosted.partition->has_caught_up();
 }
 
 }  // namespace
@@ -82,7 +85,12 @@ void SuspectMonitor::on_opened(HostedPartition& hosted) {
 
 void SuspectMonitor::on_assigned(HostedPartition& hosted) {
   if (!hosted.is_suspect() || hosted.partition == nullptr) return;
-  if (!contains(hosted.assignment.in_sync, self_of(hosted))) hosted.suspicion->has_left_isr = true;
+  if (!contains(hosted.assignment.in_sync, self_of(hosted))) {
+    hosted.suspicion->has_left_isr = true;
+  } else if (!has_other_leader(hosted) && !hosted.partition->has_caught_up()) {
+    // An election or a cancelled reassignment also puts a replica into the ISR. The partition still has its old role.
+    hosted.suspicion->has_left_isr = false;
+  }
 }
 
 void SuspectMonitor::add_reports(std::vector<MisplacedLog>& reports) {
