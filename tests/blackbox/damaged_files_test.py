@@ -10,7 +10,7 @@ from harness import NodeTest, run
 from node import NodeProcess as Node
 
 from config_requests import SET, TOPIC, incremental_alter
-from kafka_wire import fetch_when_led, produce_when_led
+from kafka_wire import crc32c, fetch_when_led, produce_when_led
 from waiting import PATIENCE, until
 
 OK, STORAGE_ERROR = 0, 56
@@ -121,6 +121,16 @@ class DamagedFiles(NodeTest):
                 node = self.server(self.properties)
                 self.assertEqual(self.read_all(node), list(range(RECORDS)))
                 node.stop(signal.SIGTERM)
+
+    def test_log_starts_from_before_another_program_ran_hide_no_records(self) -> None:
+        # Apache Kafka and older versions recreate a topic without updating our files.
+        self.server(self.properties).stop(signal.SIGKILL)
+        shutil.copy(os.path.join(self.whole, "highwater-replicas"), self.data)
+        starts = b"0\n1\nkept 0 3\n"
+        with open(os.path.join(self.data, "highwater-log-starts"), "wb") as file:
+            file.write(starts + b"%08x\n" % crc32c(starts))
+        damage(os.path.join(self.data, LOG, "leader-epoch-checkpoint"), GONE)
+        self.assertEqual(self.read_all(self.server(self.properties)), list(range(RECORDS)))
 
     def test_a_log_that_does_not_say_whose_it_is_stays_closed_and_tells_the_way_out(self) -> None:
         for how in (EMPTY, JUNK):

@@ -140,7 +140,16 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   Shutdown shutdown = Shutdown::unclean;
   const auto epoch = co_await read_marker(number, shutdown);
   if (!epoch.has_value()) co_return epoch;
-  // Persists the marker's removal, and folders that a killed process created but never synced. A power failure could
+  // Apache Kafka or an older version has run since we wrote the list, and may have deleted records or recreated topics.
+  // The outdated starts must be gone before end_start() gives the list a new epoch.
+  const std::optional<BrokerEpoch> listed_in = evidence.replicas.broker_epoch;
+  if (listed_in.has_value() && lost_logs_.previous.has_value() && *listed_in < lost_logs_.previous->epoch) {
+    const std::string starts = join_path(root, protected_starts_name);
+    const auto removed = co_await files.remove(starts);
+    if (!removed.has_value() && removed.error() != IoError::not_found)
+      co_return std::unexpected(broken(starts, removed.error()));
+  }
+  // Persists these removals, and folders that a killed process created but never synced. A power failure could
   // otherwise lose them along with acknowledged records.
   auto named = co_await files.sync_directory(root);
   if (!named.has_value()) co_return std::unexpected(broken(root, named.error()));
