@@ -310,6 +310,20 @@ class RepairTest(unittest.TestCase):
         node.start()
         self.assertEqual(damage.read_committed(node, "events", 43), [value for offset, value in enumerate(values(40), 2) if offset not in lost])
 
+    def test_a_loss_that_is_accepted_on_one_replica_reaches_the_other(self):
+        self.start(scrub=True, brokers=2)
+        damage.create(self.cluster, "events", [[1, 2]])
+        damage.write(self.cluster, "events", 0, keyed(30))
+        for node in self.cluster.brokers():
+            damage.wait_checkpointed(node, "events-0")
+        for node in self.cluster.brokers():
+            node.stop()
+            flip([last_byte(batches(node, "events-0")[2])])
+        self.assertIn("offsets 2 to 2 are lost", run("accept-loss", "-c", self.nodes[1].config, "events-0").stdout)
+        self.cluster.start([1, 2])
+        self.nodes[2].process.wait_for(f"Repaired {self.nodes[2].data}/events-0/")
+        self.assertEqual(log_bytes(self.nodes[2], "events-0"), log_bytes(self.nodes[1], "events-0"))
+
     def test_logs_that_are_all_refused_repair_one_another(self):
         self.start(scrub=False)
         damage.create(self.cluster, "events", [[1, 2, 3]], {"internal.segment.bytes": "1000000"})

@@ -46,6 +46,24 @@ class LogUse {
   io::WaitGroup& users_;
 };
 
+// Whether `highwater accept-loss` has given up offsets below `past` on the peer. Its empty batches have no leader
+// epoch.
+io::Task<bool> has_accepted_loss(PeerReader& peers, PeerReader::Query query, Offset past) {
+  for (Offset before = no_offset; query.from < past && query.from > before;) {
+    before = query.from;
+    const auto fetched = co_await peers.read(query);
+    if (!fetched.has_value()) break;
+    records::BatchScanner scanner(fetched->records.view());
+    for (auto batch = scanner.next(); batch.has_value() && query.from < past; batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      const bool is_empty = batch->is_current() && batch->view().record_count() == 0;
+      if (is_empty && facts.leader_epoch == no_epoch && facts.base_offset < past) co_return true;
+      query.from = facts.last_offset + 1;
+    }
+  }
+  co_return false;
+}
+
 }  // namespace
 
 SegmentRepair::SegmentRepair(io::Reactor& reactor, SegmentTargets& targets, PeerReader& peers, SegmentTarget target)
@@ -95,7 +113,7 @@ io::Task<void> SegmentRepair::attempt(std::vector<DamagedRange> damage) {
   }
   unrepaired_ = damage.size() - patches_.size();
   const bool is_closed = co_await targets_.close(target_);
-  if (!is_closed) co_return (void)log_changed();
+  if (!is_closed) co_return (void) log_changed();
   const bool is_prepared = co_await prepare();
   std::optional<std::uint64_t> version = target_.version;
   if (is_prepared) (void)co_await install(version);
@@ -159,13 +177,16 @@ io::Task<void> SegmentRepair::fetch_range(DamagedRange range) {
     result_.sources = std::move(survey.differing);
     co_return;
   }
-  // A topic that was compacted earlier has gaps on all replicas. No byte of ours is dropped for that.
   const bool is_gap_everywhere = survey.differing.size() + survey.without_copy == other_replicas;
-  if (range.fault != Fault::missing || range.begin != range.end || !target_.is_open() || !is_gap_everywhere) co_return;
+  if (!target_.is_open() || !is_gap_everywhere) co_return;
   Patch patch = new_patch(range);
+  const PeerReader::Query query{target_.id, survey.differing.front().node, patch.next()};
+  const bool is_accepted = co_await has_accepted_loss(peers_, query, range.past);
+  // A topic that was compacted earlier has gaps on all replicas. No byte of ours is dropped for that.
+  if (!is_accepted && (range.fault != Fault::missing || range.begin != range.end)) co_return;
   const auto fetched = co_await fetch_from(survey.differing.front(), patch);
   if (!fetched.has_value() || is_postponed()) co_return;
-  result_.leaves_gap = true;
+  if (!is_accepted) result_.leaves_gap = true;
   keep(std::move(patch));
 }
 
