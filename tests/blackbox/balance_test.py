@@ -108,12 +108,16 @@ class Balance(DocTest):
     def test_moves_can_be_cancelled_and_do_not_wait_for_a_dead_destination(self):
         lab = self.lab(10)
         lab.add_brokers(4)
-        before = [set(each.replicas) for each in lab.placements()]
+        factors = [len(each.replicas) for each in lab.placements()]
+        # Only the moves onto broker 4 are slow.
+        for number in "123":
+            lab.tool("configs", "--alter", "--broker", number, "--add-config",
+                     "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
         entries = ",".join(f"{index}:1" for index in range(10))
         lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", f"leader.replication.throttled.replicas=[{entries}]")
 
         def check_restored():
-            poll("the former replicas", lambda: [set(each.replicas) for each in lab.placements()] == before)
+            poll("the end of the moves", lambda: [len(each.replicas) for each in lab.placements() if 4 not in each.replicas] == factors)
             poll("the end of the throttle", lambda: lab.throttles() == [f"leader.replication.throttled.replicas={entries}"])
 
         with lab.slow_run():
@@ -147,15 +151,19 @@ class Balance(DocTest):
         lab.start_load(0.02)
 
         def fail_directory(number):
-            lost = poll("a replica there", lambda: [int(path.name.rpartition("-")[2]) for path in failing[number].glob(f"{TOPIC}-*[0-9]")])
+            poll("the directories of all replicas", lab.knows_directories)
             failing[number].rename(f"{failing[number]}.gone")
             failing[number].touch()
             lab.create_topic(f"probe-{number}", [[number]] * 8)
-            poll("offline replicas", lambda: f"Offline replicas on broker {number}" in lab.balance().stdout
-                 and all(number not in lab.placements()[index].in_sync for index in lost))
+            poll("offline replicas", lambda: f"Offline replicas on broker {number}" in lab.balance().stdout)
+            self.assertFalse(is_replicated())
+
+        def has_log(number, index):
+            return any(Path(lab.nodes[number].data + suffix, f"{TOPIC}-{index}").is_dir() for suffix in ("", "-second"))
 
         def is_replicated():
-            return all(len(each.in_sync) == len(each.replicas) == 2 for each in lab.placements())
+            return all(len(each.in_sync) == len(each.replicas) == 2 and all(has_log(number, index) for number in each.replicas)
+                       for index, each in enumerate(lab.placements()))
 
         fail_directory(1)
         lab.balance("--execute")

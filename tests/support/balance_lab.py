@@ -17,6 +17,7 @@ from waiting import PATIENCE, until
 
 TOPIC = "orders"
 RACKS = {1: "a", 2: "b", 3: "c", 4: "a", 5: "d"}
+UNASSIGNED = "AAAAAAAAAAAAAAAAAAAAAQ"
 BULK = b"x" * 16_000
 
 
@@ -80,6 +81,14 @@ class Lab(Cluster):
         config, directory = Path(node.config), Path(f"{node.data}-second")
         config.write_text(config.read_text(encoding="utf-8").replace(f"log.dirs={node.data}\n", f"log.dirs={node.data},{directory}\n"), encoding="utf-8")
         return directory
+
+    def knows_directories(self):
+        """Whether the brokers have told the controller in which directory each replica of the first topic lies."""
+        log = min(Path(self.nodes[CONTROLLER].data, "__cluster_metadata-0").glob("*.log"))
+        dump = subprocess.run([self.binary, "dump-log", "--cluster-metadata-decoder", "--files", log], capture_output=True, text=True, timeout=PATIENCE)
+        records = [json.loads(line.partition("payload: ")[2])["data"] for line in dump.stdout.splitlines() if '"directories"' in line]
+        latest = {each["partitionId"]: each["directories"] for each in records if each["topicId"] == records[0]["topicId"]}
+        return latest and not any(UNASSIGNED in directories for directories in latest.values())
 
     def plan(self, *words):
         return json.loads(self.balance("--output", "json", *words).stdout)

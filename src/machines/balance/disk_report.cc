@@ -14,7 +14,7 @@ constexpr std::int64_t log_bytes_max = std::int64_t{1} << 44;
 void apply_logs(Partition& partition, const DiskReports& reports) {
   for (const NodeId id : partition.isr) {
     const auto report = reports.find(id);
-    if (report == reports.end()) continue;
+    if (report == reports.end() || partition.offline_on(id) != nullptr) continue;
     partition.bytes = std::max(partition.bytes, report->second.size_of(partition.name));
   }
   for (const NodeId id : partition.replicas) {

@@ -132,7 +132,7 @@ class Evacuation {
       if (offline == nullptr || !has_to_go(partition, broker)) continue;
       if (!offline->is_given_up && !broker.is_leaving)
         return fmt::format("the replica of {} on the cordoned broker {} is offline and may return", name, broker.id);
-      if (names(partition.isr, broker.id) || offline->bytes > partition.bytes)
+      if (offline->bytes > partition.bytes)
         return fmt::format(
             "the offline replica of {} on broker {} may hold records that the leader lacks; if they are not needed, "
             "move it with highwater reassign-partitions",

@@ -312,7 +312,7 @@ TEST_CASE("an offline replica that may be the only holder of records is neither 
   partition.isr = {partition.leader = 2};
   partition.offline = {{1, true}};
   SUBCASE("no leader") { partition.leader = no_node; }
-  SUBCASE("in sync") { partition.isr = {1, 2}; }
+  SUBCASE("the leader itself") { partition.isr = {partition.leader = 1}; }
   SUBCASE("larger than the leader's") { partition.offline[0].bytes = partition.bytes + 1; }
   CHECK(has_note(carry_out(cluster), "Not all offline replicas can be replaced"));
   cluster.brokers[0].is_leaving = true;
