@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/metadata_log/metadata_publisher.h"
+#include "engine/partition/integrity.h"
 #include "engine/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
@@ -148,6 +149,10 @@ engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, co
   // A replica gets all there is, whatever it asks for.
   const bool knows_followers = replica < 0 && api::fetch_knows_followers(context.version());
   const bool only_committed = request.isolation_level == read_committed_level && replica < 0;
+  // A refused log has no reliable bounds, so only brokers may read it.
+  if (replica == engine::repairing_replica &&
+      !context.allows(Operation::cluster_action, Resource::cluster, cluster_resource))
+    replica = no_node;
   return {.isolation = only_committed ? engine::Isolation::read_committed : engine::Isolation::read_uncommitted,
           .min_bytes = std::min(size_of(request.min_bytes), max_bytes),
           .max_bytes = max_bytes,
