@@ -144,6 +144,8 @@ class TableKeeper : public io::sim::Program {
 
   // False when the reading proves nothing: it is incomplete, or so slow that a tombstone or marker may have gone.
   io::Task<bool> read() {
+    // A new consumer uses the leader that the cluster knows, and learns of a change only for its next request.
+    (void)co_await client_.look_at(topic_);
     client::Fetcher consumer(client_.cluster(), {.wait_ms_max = 20, .isolation = client::Isolation::read_committed});
     const auto stable_end = co_await consumer.offset_for(topic_, 0, client::latest_timestamp);
     if (!stable_end.has_value()) co_return false;
