@@ -102,8 +102,10 @@ class Repairer::Impl final : public DamageListener {
   io::Task<void> work() {
     // A reporter may be in the middle of changing the replica.
     co_await reactor_.sleep_until(reactor_.now());
-    while (!due_.empty()) {
-      const Key key = due_.extract(due_.begin()).value();
+    Key key;
+    // In turns: sound segments that are reported again and again must not keep later ones waiting.
+    for (auto at = due_.begin(); !due_.empty(); at = due_.upper_bound(key)) {
+      key = due_.extract(at != due_.end() ? at : due_.begin()).value();
       Job& job = jobs_.at(key);
       const Next next = co_await attempt(key, job);
       if (next == Next::done) {
