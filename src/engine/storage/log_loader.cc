@@ -21,6 +21,7 @@ using io::IoError;
 namespace {
 
 constexpr std::size_t epoch_file_bytes_max = std::size_t{64} << 20;
+constexpr int bad_block_reads = 8;
 
 bool is_index(std::string_view kind) {
   return kind == suffix::index || kind == suffix::time_index || kind == suffix::txn_index;
@@ -47,6 +48,63 @@ io::Task<io::IoResult<bool>> has_jump(io::Reactor& reactor, Segment& segment, lo
     }
   }
   co_return false;
+}
+
+struct BadBlock {
+  std::uint64_t position = 0;
+  Offset first_lost = 0;
+};
+
+// The first block of the segment that cannot be read, unless the error is transient.
+io::Task<std::optional<BadBlock>> find_bad_block(io::Reactor& reactor, Segment& segment) {
+  std::optional<std::uint64_t> position;
+  {
+    auto file = co_await segment.log.use();
+    if (!file.has_value()) co_return std::nullopt;
+    const auto size = co_await (*file)->size();
+    if (!size.has_value()) co_return std::nullopt;
+    for (std::uint64_t at = 0; at < *size && !position.has_value(); at += SegmentScanner::window_bytes) {
+      const std::size_t length = std::min<std::uint64_t>(SegmentScanner::window_bytes, *size - at);
+      const auto read = co_await read_around_errors(**file, at, length);
+      if (!read.has_value()) co_return std::nullopt;
+      position = read->first_unreadable;
+    }
+    for (int i = 0; i < bad_block_reads && position.has_value(); ++i) {
+      const auto again = co_await (*file)->read(*position, 1);
+      if (again.has_value()) co_return std::nullopt;
+    }
+  }
+  if (!position.has_value()) co_return std::nullopt;
+  BadBlock block{*position, segment.base};
+  SegmentScanner scanner(reactor, segment.log, 0, block.position);
+  for (;;) {
+    const auto more = co_await scanner.load();
+    if (!more.value_or(false)) co_return block;
+    while (const auto batch = scanner.next()) {
+      if (!is_sound_within(*batch, block.first_lost, INT64_MAX - 1)) co_return block;
+      block.first_lost = log::facts_of(*batch).last_offset + 1;
+    }
+  }
+}
+
+bool contradicts(const log::BatchFacts& batch, const log::Admission& log) {
+  return batch.magic == records::current_magic && batch.leader_epoch >= 0 && batch.last_offset >= log.log_start() &&
+         log.epochs().epoch_at(batch.last_offset) != batch.leader_epoch;
+}
+
+// Neither the epoch of a batch nor the epoch cache has a checksum. The last two batches together outvote the cache.
+io::Task<bool> outvotes_epochs(io::Reactor& reactor, Segment& segment, const log::Admission& log) {
+  SegmentScanner scanner(reactor, segment.log, 0, segment.written, SegmentScanner::window_bytes,
+                         SegmentScanner::Reader::checker);
+  std::size_t votes = 0;
+  for (;;) {
+    const auto more = co_await scanner.load();
+    if (!more.value_or(false)) co_return votes >= 2 && scanner.position() == segment.written;
+    while (const auto batch = scanner.next()) {
+      const bool is_vote = is_sound_within(*batch, segment.base, INT64_MAX) && contradicts(log::facts_of(*batch), log);
+      votes = is_vote ? votes + 1 : 0;
+    }
+  }
 }
 
 }  // namespace
@@ -105,6 +163,21 @@ io::Task<Result<OpenReport, OpenFailure>> LogLoader::open() {
   for (;;) {
     auto report = co_await load();
     if (!is_overlong() && report.has_value()) co_return *report;
+    // A bad block damages one log, which a peer can repair. As doubt it would fail the directory at every start.
+    const bool may_be_bad_block = !is_overlong() && finds_losses() && cause_ == OpenFailure::Cause::doubt;
+    for (std::size_t i = may_be_bad_block ? store_.segments_.size() : 0; i-- > 0;) {
+      Segment& segment = *store_.segments_[i];
+      // The rebuild of the producers reads several segments, and its failure names only the folder.
+      const std::string_view text = report.error().text;
+      if (!text.starts_with(segment.log.path()) && !text.starts_with(store_.directory_ + ":")) continue;
+      const auto block = co_await find_bad_block(store_.reactor_, segment);
+      if (!block.has_value()) continue;
+      report = std::unexpected(
+          damaged(segment, block->first_lost,
+                  fmt::format("{} is damaged at byte {} (read error), where offset {} should be; nothing was cut",
+                              segment.log.path(), block->position, block->first_lost)));
+      break;
+    }
     if (!is_overlong())
       co_return std::unexpected(
           OpenFailure{std::move(report.error()), cause_, damaged_segment_, std::max(known_end_, synced_offset())});
@@ -607,6 +680,7 @@ io::Task<Result<void>> LogLoader::read_to_end(Segment& segment, Offset& end) {
   SegmentScanner scanner(store_.reactor_, segment.log, last.position, segment.written);
   segment.size = last.position;
   segment.resume_index();
+  bool doubts_epochs = false;
   for (;;) {
     auto more = co_await scanner.load();
     if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
@@ -615,6 +689,7 @@ io::Task<Result<void>> LogLoader::read_to_end(Segment& segment, Offset& end) {
       const log::BatchFacts facts = log::facts_of(*batch);
       segment.note(facts, store_.segment_rules());
       end = facts.last_offset + 1;
+      doubts_epochs = contradicts(facts, store_.admission_);
     }
   }
   if (scanner.end() != records::ScanEnd::clean)
@@ -622,6 +697,20 @@ io::Task<Result<void>> LogLoader::read_to_end(Segment& segment, Offset& end) {
         damaged(segment, segment.base,
                 fmt::format("{}: damaged at byte {}, although the log was closed cleanly at offset {}",
                             segment.log.path(), scanner.position(), synced_offset())));
+  // A leader with an outdated cache would tell its followers to drop committed records.
+  bool is_outvoted = false;
+  if (doubts_epochs && finds_losses())
+    is_outvoted = co_await outvotes_epochs(store_.reactor_, segment, store_.admission_);
+  if (is_outvoted) {
+    store_.logger_.warn("{} disagrees with the last batches of the log; making it anew from the log",
+                        join_path(store_.directory_, epoch_checkpoint_name));
+    store_.admission_.mutable_epochs() = log::EpochCache();
+    store_.epochs_dirty_ = epochs_are_new_ = true;
+    for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
+      auto read = co_await read_epochs(i);
+      if (!read.has_value()) co_return read;
+    }
+  }
   if (last.position == 0) co_return Result<void>{};
   SegmentScanner first(store_.reactor_, segment.log, 0, segment.written);
   auto more = co_await first.load();
