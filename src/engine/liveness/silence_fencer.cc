@@ -103,16 +103,23 @@ void SilenceFencer::tick() {
   if (is_due && !std::exchange(is_demoting_, true)) tasks_.spawn(demote(std::move(unreachable)));
 }
 
-// Returns the topics that keep their leaders: those with acks=1 writes, for as long as a session would last.
+// Returns the topics that keep their leaders: those with acks=1 writes, for as long as a session would last
+// from the beginning of the silence. Makes the next demotion due when that time ends.
 std::vector<Uuid> SilenceFencer::begin_demoting(const std::vector<NodeId>& unreachable) {
   const Instant now = deps_.reactor.now();
   std::erase_if(unreachable_since_,
                 [&](const auto& entry) { return !std::ranges::binary_search(unreachable, entry.first); });
+  // The peers wait at least `floor_` before they report a broker, and must then agree for as long again.
+  const Duration silent_before = floor_ * 2;
+  next_demotion_ = now + floor_;
   std::set<Uuid> kept;
   for (const NodeId broker : unreachable) {
     const liveness::AcksOneTopics topics = deps_.leases.begin_replacing(broker, deps_.epoch, now);
     const Instant since = unreachable_since_.try_emplace(broker, now).first->second;
-    if (now - since < deps_.events.settings().session_timeout) kept.insert(topics.ids.begin(), topics.ids.end());
+    const Instant kept_until = since + (deps_.events.settings().session_timeout - silent_before);
+    if (now >= kept_until) continue;
+    kept.insert(topics.ids.begin(), topics.ids.end());
+    next_demotion_ = std::min(next_demotion_, kept_until);
   }
   return {kept.begin(), kept.end()};
 }
@@ -125,7 +132,6 @@ io::Task<void> SilenceFencer::demote(std::vector<NodeId> unreachable) {
       std::make_unique<UnreachableEvent>(unreachable, affected, begin_demoting(unreachable), std::move(promise)));
   const bool is_decided = co_await std::move(decided);
   is_demoting_ = false;
-  next_demotion_ = deps_.reactor.now() + floor_;
   if (!is_decided) co_return;
   for (const NodeId broker : unreachable) deps_.leases.end_replacing(broker);
   for (const NodeId broker : affected) {
