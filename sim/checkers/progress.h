@@ -1,4 +1,4 @@
-// The checker `resumes`: one sick node stops no partition for more than ten seconds.
+// The checker `resumes`: one sick node stops no partition for long.
 #pragma once
 
 #include "io/sim/world.h"
@@ -7,6 +7,6 @@
 namespace highwater::sim {
 
 // A node is sick from now on, for `lasts`. No other fault may overlap.
-void expect_writes_to_resume(io::sim::World& world, Workload& workload, Duration lasts);
+void expect_writes_to_resume(io::sim::World& world, Workload& workload, FaultKind kind, Duration lasts);
 
 }  // namespace highwater::sim

@@ -238,7 +238,7 @@ void FaultPlan::sicken(std::size_t number, FaultKind kind, Duration lasts, Rando
   // One sick node at a time, as `resumes` expects.
   if (world_->now() < next_sickness_) return strikes_.pop_back();
   next_sickness_ = world_->now() + lasts + recovery_time;
-  expect_writes_to_resume(*world_, *targets_.workloads[number], std::min(lasts, end_ - world_->now()));
+  expect_writes_to_resume(*world_, *targets_.workloads[number], kind, std::min(lasts, end_ - world_->now()));
   if (kind == FaultKind::cut_listener) {
     node.note("fault: nothing reaches the listener");
     world_->fabric().cut_port(node.machine(), broker_port);

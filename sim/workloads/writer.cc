@@ -22,6 +22,8 @@ client::ProducerOptions draw_options(Random& random, const Scenario& scenario) {
     options.idempotence = client::Idempotence::off;
     options.acks = kind == 5 ? std::int16_t{1} : kind == 6 ? std::int16_t{-1} : std::int16_t{0};
   }
+  // A topic with acks=0 or acks=1 writes keeps its leaders for a whole session (decision 0012); see `leader_acks`.
+  if (scenario.checks(Checker::failover)) options.acks = -1;
   options.limits.in_flight_max = 1 + random.below(5);
   options.limits.records_max = 1 + random.below(60);
   options.limits.bytes_max = 200 + random.below(20'000);
