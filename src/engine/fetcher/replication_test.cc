@@ -33,6 +33,21 @@ TEST_CASE("a throttled follower comes back slowly, and at once when nothing thro
   cluster.finish();
 }
 
+TEST_CASE("a follower stops fetching an idle partition when its directory fails") {
+  TestCluster cluster(1, 1);
+  cluster.start_all();
+  cluster.world.run_for(Duration::from_seconds(1));
+  cluster.producing = false;
+  cluster.world.run_for(Duration::from_seconds(2));
+  TestBroker& follower = *cluster.find(cluster.led(0).leader % TestCluster::nodes + 1);
+  const std::uint64_t fetches = follower.fetcher.counters().fetches;
+  REQUIRE(fetches > 0);
+  for (std::size_t i = 0; i < follower.node.host().directories().size(); ++i)
+    follower.node.host().fail_directory(i, "a test");
+  cluster.world.run_for(Duration::from_seconds(5));
+  CHECK(follower.fetcher.counters().fetches == fetches);
+}
+
 TEST_CASE("a follower whose log was cut learns the watermark though nothing new is written") {
   std::uint64_t cuts = 0;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {

@@ -213,8 +213,11 @@ void Partition::on_fenced(const std::string& reason) {
 
 void Partition::fail(const std::string& reason) {
   if (online_) logger_.error("{} is offline: {}", name_, reason);
+  const bool was_following = following_.leader != no_node && follows(following_.leader, leader_epoch_);
   online_ = false;
   failed_ = true;
+  // An idle partition would stay in the fetch session, and the leader would count the replica as caught up.
+  if (was_following) events_.on_following(*this);
   if (leader_.has_value()) {
     leader_->on_taken_back(-1);
     settle();

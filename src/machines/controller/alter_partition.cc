@@ -71,6 +71,16 @@ bool is_eligible(const metadata::MetadataImage& image, const Proposed& replica) 
           HW_PLANTED("former_life_joins"));
 }
 
+// Kafka accepts such a replica, and the leader then waits for it. A replica that is reported as LOST becomes usable by
+// joining.
+bool joins_from_offline_directory(const metadata::BrokerImage& broker, NodeId node, const PartitionImage& partition) {
+  if (std::ranges::find(partition.isr, node) != partition.isr.end()) return false;
+  const auto place = static_cast<std::size_t>(std::ranges::find(partition.replicas, node) - partition.replicas.begin());
+  if (place >= partition.directories.size()) return false;
+  const Uuid& directory = partition.directories[place];
+  return directory != metadata::lost_directory && !is_online(directory, broker.directories);
+}
+
 void describe(const PartitionImage& partition, Response::PartitionData& result) {
   result.leader_id = partition.leader;
   result.leader_epoch = partition.leader_epoch;
@@ -91,7 +101,10 @@ ErrorCode Controller::propose_isr(const Leadership& leadership, const Proposal& 
   for (const Proposed& replica : proposed) shift.target_isr.push_back(replica.broker_id);
   if (!is_possible(partition, shift.target_isr)) return ErrorCode::invalid_request;
   if (!recovery_fits(partition, proposal, proposed.size())) return ErrorCode::invalid_request;
-  const auto eligible = [&](const Proposed& replica) { return is_eligible(*image_, replica); };
+  const auto eligible = [&](const Proposed& replica) {
+    return is_eligible(*image_, replica) &&
+           !joins_from_offline_directory(*image_->find_broker(replica.broker_id), replica.broker_id, partition);
+  };
   if (!std::ranges::all_of(proposed, eligible)) return ErrorCode::ineligible_replica;
   shift.recovery = static_cast<LeaderRecovery>(proposal.leader_recovery_state);
 

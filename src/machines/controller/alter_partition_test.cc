@@ -4,6 +4,8 @@
 #include "protocol/messages/alter_partition_reassignments_response.h"
 #include "protocol/messages/alter_partition_request.h"
 #include "protocol/messages/alter_partition_response.h"
+#include "protocol/messages/assign_replicas_to_dirs_request.h"
+#include "protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::controller {
 namespace {
@@ -159,6 +161,27 @@ TEST_CASE("a fenced or leaving follower, or one that has started anew, does not 
   world.create("led-by-all", 8, 3);
   CHECK(!world.beat(3, World::Wish::leave).should_shut_down);
   CHECK(world.error_of(world.proposal({1, 2, 3})) == code(ErrorCode::ineligible_replica));
+}
+
+TEST_CASE("a follower in an offline directory does not join the ISR, but one that is reported as LOST does") {
+  ThreeReplicas world;
+  const auto assign = [&](const Uuid& directory) {
+    messages::AssignReplicasToDirsRequest request;
+    request.broker_id = 3;
+    request.broker_epoch = world.image->find_broker(3)->epoch;
+    auto& place = request.directories.emplace_back();
+    place.id = directory;
+    auto& topic = place.topics.emplace_back();
+    topic.topic_id = world.image->find_topic("t")->id;
+    topic.partitions.push_back({0});
+    REQUIRE(world.take(world.controller.assign_replicas_to_dirs(request)).error_code == 0);
+  };
+  assign(Uuid::from_halves(7, 7));  // not among the broker's online directories
+  REQUIRE(world.partition("t").isr == Nodes{1, 2});
+  CHECK(world.error_of(world.proposal({1, 2, 3})) == code(ErrorCode::ineligible_replica));
+  CHECK(world.propose(world.proposal({1})).isr == Nodes{1});
+  assign(metadata::lost_directory);
+  CHECK(world.propose(world.proposal({1, 3})).isr == Nodes{1, 3});
 }
 
 TEST_CASE("a leader elected uncleanly says when it has recovered, and has no followers in sync before") {

@@ -21,7 +21,7 @@ void Follower::on_fetch(const FollowerFetch& fetch, Offset leader_end) {
 }
 
 bool Follower::is_caught_up(Offset leader_end, Instant now, Duration lag_max) const {
-  if (last_.has_value() && last_->next_wanted == leader_end) return true;
+  if (last_.has_value() && !has_left_ && last_->next_wanted == leader_end) return true;
   return caught_up_at_.has_value() && now - *caught_up_at_ <= lag_max;
 }
 

@@ -122,7 +122,10 @@ void Leader::on_members(const Members& members, Instant now) {
 }
 
 void Leader::on_in_sync_answer(const InSyncAnswer& answer, Instant now) {
-  const std::vector<NodeId> before = in_sync_.members();
+  // A follower that the controller refuses must fetch again before it delays the high watermark or is proposed again.
+  std::vector<NodeId> before;
+  for (const Follower& follower : followers_)
+    if (in_sync_.may_have(follower.id())) before.push_back(follower.id());
   if (!in_sync_.take(answer, now)) return;
   note_leaving(before);
   if (answer.kind == InSyncAnswer::Kind::accepted) consider_joining(now);

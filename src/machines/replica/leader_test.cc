@@ -352,11 +352,34 @@ TEST_CASE("the watermark waits for a follower that is about to join") {
   led.fetch(3, 10, 1);
   CHECK(led.wished() == std::vector<NodeId>{1, 2, 3});
   led.answer(InSyncAnswer::Kind::refused);
+  led.fetch(3, 10, 1);
   led.grow(20, 2);
   led.fetch(2, 20, 2);
   CHECK(led.leader.high_watermark() == 10);
   led.leader.tick(at(30'002));
   CHECK(led.leader.high_watermark() == 20);
+}
+
+TEST_CASE("a follower that was removed or refused delays neither writes nor other followers until it fetches again") {
+  for (const bool is_refused : {false, true}) {
+    CAPTURE(is_refused);
+    Led led(of_three());
+    led.grow(10);
+    led.fetch(2, 10);
+    led.fetch(3, 10);
+    led.change({1, 2, 3, 4}, {1, 2});
+    if (is_refused) {
+      led.fetch(3, 10, 1);
+      REQUIRE(led.wished() == std::vector<NodeId>{1, 2, 3});
+      led.answer(InSyncAnswer::Kind::refused, {}, 1);
+    }
+    led.fetch(4, 10, 1000);
+    CHECK(led.wished() == std::vector<NodeId>{1, 2, 4});
+    led.grow(20, 1000);
+    led.fetch(2, 20, 1000);
+    led.fetch(4, 20, 1000);
+    CHECK(led.leader.high_watermark() == 20);
+  }
 }
 
 TEST_CASE("a silent follower leaves as soon as it holds up the others") {
