@@ -64,8 +64,8 @@ class Balance(DocTest):
         poll("throttled moves", lambda: "follower.replication.throttled.rate" in " ".join(lab.throttles()))
         lab.nodes[CONTROLLER].kill()
         lab.nodes[CONTROLLER].start()
-        configure("highwater.auto.balance.throttle.bytes.per.second=50000000,follower.replication.throttled.rate=50000000,"
-                  "leader.replication.throttled.rate=50000000")
+        configure("highwater.auto.balance.throttle.bytes.per.second=50000000")
+        lab.raise_rates(1, 2, 3, 4)
         lab.wait_for_rest(lambda placements: sum(4 in each.replicas for each in placements) >= 8)
         self.assertEqual(brokers_in(lab.placements()), {1, 2, 3, 4})
 
@@ -91,17 +91,10 @@ class Balance(DocTest):
         lab = self.lab(10)
         lab.add_brokers(4)
         own = "leader.replication.throttled.replicas=999:1"
-
-        def has_ended():
-            # Each batch sets the command's rate again.
-            if "follower.replication.throttled.rate=1024" in lab.throttles():
-                lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
-                         "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
-            return run.poll() is not None
-
         with lab.slow_run() as run:
             lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", own)
-            poll("the end of the run", has_ended)
+            lab.raise_rates(1, 2, 3, 4)
+            run.communicate(timeout=PATIENCE)
         self.assertEqual(run.returncode, 0)
         poll("the end of the throttle", lambda: lab.throttles() == [own])
 
@@ -110,9 +103,7 @@ class Balance(DocTest):
         lab.add_brokers(4)
         factors = [len(each.replicas) for each in lab.placements()]
         # Only the moves onto broker 4 are slow.
-        for number in "123":
-            lab.tool("configs", "--alter", "--broker", number, "--add-config",
-                     "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+        lab.raise_rates(1, 2, 3)
         entries = ",".join(f"{index}:1" for index in range(10))
         lab.tool("configs", "--alter", "--topic", TOPIC, "--add-config", f"leader.replication.throttled.replicas=[{entries}]")
 

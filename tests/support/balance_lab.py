@@ -75,6 +75,12 @@ class Lab(Cluster):
             finally:
                 run.kill()
 
+    def raise_rates(self, *numbers):
+        """For each broker. The next batch would overwrite a default rate, and one that is set between batches would stay."""
+        for number in numbers:
+            self.tool("configs", "--alter", "--broker", str(number), "--add-config",
+                      "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+
     def add_directory(self, number):
         """A second log directory, before the node is formatted."""
         node = self.nodes[number]
