@@ -69,9 +69,20 @@ io::Task<Result<Offset>> LogLoader::recover() {
   ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
   auto producers = co_await rebuild.run(store_.admission_, segments, segments[from]->base);
   if (!producers.has_value()) co_return std::unexpected(broken(store_.directory_, producers.error()));
+  bool trusts_snapshots = false;
   for (std::size_t i = from; i < segments.size(); ++i) {
     Segment& segment = *segments[i];
     store_.logger_.info("Recovering segment {}", segment.log.path());
+    // A gap in a compacted log may be damage, and its repair brings back batches but not their producers. The snapshots
+    // behind the gap have them. All are used, since one may name an open transaction whose marker was compacted away.
+    if (is_compacted() && syncs_each_write() && store_.end() < segment.base) trusts_snapshots = true;
+    if (trusts_snapshots) {
+      log::Admission at_base(store_.admission_.log_start(), segment.base);
+      ProducerRebuild from_snapshot(deps, store_.directory_, store_.shared_.producer_expiration_ms);
+      producers = co_await from_snapshot.run(at_base, segments, segment.base);
+      if (!producers.has_value()) co_return std::unexpected(broken(store_.directory_, producers.error()));
+      store_.admission_.mutable_producers().take_producers(std::move(at_base.mutable_producers()));
+    }
     if (i > from) {
       Slice snapshot = co_await store_.encode_producers();
       auto saved = co_await store_.shared_.files.replace_file(segment.path(suffix::snapshot), std::move(snapshot));

@@ -91,5 +91,72 @@ TEST_CASE("a log opens after a crash although compaction removed the batch befor
   }
 }
 
+// Segments begin at 0, 3, 6 and 9. The producer has only offset 5.
+io::Task<void> write_with_producer(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  co_await p.store.distrust_files(unclean(0));
+  p.append(5, 0, 500);
+  const std::string value(500, 'x');
+  const records::NewRecord record{.timestamp = p.reactor.wall_now().ms,
+                                  .value = records::Nullable::of(as_bytes(value))};
+  p.add(records::single_record_batch(
+      {.base_offset = 5, .leader_epoch = 0, .producer_id = 7, .producer_epoch = 0, .base_sequence = 0}, record));
+  p.append(4, 0, 500);
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+  REQUIRE(p.store.segment_base_of(5) == 3);
+  REQUIRE(p.store.segment_count() == 4);
+}
+
+io::Task<void> find_producer(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  const log::ProducerEntry* producer = p.store.admission().producers().find(7);
+  REQUIRE(producer != nullptr);
+  CHECK(producer->last_offset() == 5);
+}
+
+TEST_CASE("recovery keeps the producers of a damaged segment of a compacted log") {
+  constexpr const char* path = "/log/00000000000000000003.log";
+  configs::TopicSettings settings = small_segments();
+  settings.cleanup_compact = true;
+  settings.segment_ms = INT64_MAX;
+  Box box;
+  run(box.machine, write_with_producer, settings);
+  Disk& disk = box.machine.disk();
+  SUBCASE("missing") { REQUIRE(disk.remove(path).has_value()); }
+  SUBCASE("empty") { REQUIRE(disk.put(path, "")); }
+  SUBCASE("older") { REQUIRE(disk.put(path, disk.content(path)->substr(0, disk.content(path)->size() / 3))); }
+  for (int start = 0; start < 2; ++start) run(box.machine, find_producer, settings);
+}
+
+io::Task<void> begin_exchange_of_first(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  SegmentExtents extents(p.store);
+  co_await extents.load(unclean(0));
+  CHECK(extents.contradicted().empty());
+  auto begun = co_await extents.begin_change(0, 0);
+  REQUIRE(begun.has_value());
+}
+
+io::Task<void> doubt_first(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  co_await p.store.distrust_files(unclean(0));
+  CHECK(p.store.contradicted_segments() == std::vector<Offset>{0});
+}
+
+TEST_CASE("a missing segment is noticed after a crash during the compaction of the one before it") {
+  configs::TopicSettings settings = small_segments();
+  settings.cleanup_compact = true;
+  Box box;
+  run(box.machine, twenty_batches, settings);
+  for (int start = 0; start < 2; ++start) run(box.machine, begin_exchange_of_first, settings);
+  REQUIRE(box.machine.disk().remove("/log/00000000000000000005.log").has_value());
+  for (int start = 0; start < 2; ++start) run(box.machine, doubt_first, settings);
+}
+
 }  // namespace
 }  // namespace highwater::engine

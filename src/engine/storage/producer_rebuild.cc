@@ -78,7 +78,8 @@ io::Task<io::IoStatus> ProducerRebuild::load_newest(log::Admission& admission,
     if (!name.has_value() || name->suffix != suffix::snapshot) continue;
     if (name->offset <= end) {
       snapshots.push_back(name->offset);
-    } else {
+    } else if (!std::ranges::binary_search(segments, name->offset, {}, [](const auto& one) { return one->base; })) {
+      // That of a segment stays: recovery may need it, and else replaces it or removes it with the segment.
       useless_.push_back(join_path(directory_, entry.name));
     }
   }

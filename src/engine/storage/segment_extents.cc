@@ -63,14 +63,19 @@ io::Task<void> SegmentExtents::load(const OpenPlan& plan) {
   const bool is_compacted = plan.was_compacted || store_.settings_.cleanup_compact;
   const bool has_file = file.has_value() || file.error() != io::IoError::not_found;
   is_kept_ = is_compacted || has_file;
-  const Entries entries = file.has_value() ? decode(file->view()) : Entries{};
+  Entries entries = file.has_value() ? decode(file->view()) : Entries{};
   if (!entries.empty()) saved_checksum_ = load_be<std::uint32_t>(file->data() + checksum_at);
   const bool syncs_late = !plan.was_closed_cleanly && store_.settings_.durability != configs::Durability::fsync;
   const auto& segments = store_.segments_;
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     Segment& segment = *segments[i];
     const Offset next = segments[i + 1]->base;
-    const auto entry = entries.find(segment.base);
+    auto entry = entries.lower_bound(segment.base);
+    if (entry != entries.end() && entry->first != segment.base) {
+      // A segment has no entry while compaction exchanges it. The entry of its successor still shows if that is lost.
+      const Entry implied{segment.written, entry->first};
+      entry = implied.next < next ? entries.emplace(segment.base, implied).first : entries.end();
+    }
     // A power cut may shorten what was never synced.
     if (entry == entries.end() || (syncs_late && next > plan.recovery_point)) {
       if (!is_compacted) segment.extent = Segment::Extent::unknown;
