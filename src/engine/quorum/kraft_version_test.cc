@@ -41,6 +41,12 @@ io::Task<Uuid> voter_directory(TestNode& node) {
   topic.partitions.emplace_back();
   const ControllerCaller caller;
   auto answer = co_await node.channel.ask<messages::DescribeQuorumResponse>(request, caller);
+  // No request is decided while the log drops a record that did not fit, such as a NoOp.
+  if (answer.error_code == api::wire_code(api::ErrorCode::not_controller)) {
+    io::Reactor& reactor = node.process.reactor(0);
+    co_await reactor.sleep_until(reactor.now() + Duration::from_ms(5));
+    answer = co_await node.channel.ask<messages::DescribeQuorumResponse>(request, caller);
+  }
   co_return answer.topics.at(0).partitions.at(0).current_voters.at(0).replica_directory_id;
 }
 

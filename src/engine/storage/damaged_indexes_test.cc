@@ -246,7 +246,7 @@ io::Task<void> expect_extents(StoreProgram& p) {
   co_await open_checked(p);
   CHECK(p.store.contradicted_segments() == (is_damaged ? std::vector<Offset>{0} : std::vector<Offset>{}));
   const auto report = co_await compact(p);
-  CHECK(report.end == (is_damaged ? CompactionPass::End::damaged : CompactionPass::End::done));
+  CHECK(report.end == (is_damaged ? CompactionPass::End::unreadable : CompactionPass::End::done));
   co_await close_log(p);
 }
 
