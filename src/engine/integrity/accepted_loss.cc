@@ -147,7 +147,7 @@ class Acceptance final : private ScanObserver {
 
   io::Task<io::IoStatus> append(io::File& to, Slice bytes) {
     const std::uint64_t position = std::exchange(written_, written_ + bytes.size());
-    std::vector<Slice> slices(1, std::move(bytes));
+    std::vector<Slice> slices(1, bytes);
     auto wrote = co_await to.write(position, std::move(slices));
     co_return wrote;
   }
