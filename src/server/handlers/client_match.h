@@ -7,9 +7,8 @@
 
 namespace highwater::server {
 
-// Whole `text` against a regular expression as Java and ECMAScript both know it. What cannot be read (look-behind,
-// possessive repetitions, back references), a text of more than 1,024 bytes, and an expression of more than 1,024 when
-// its counted repetitions are written out, match nothing. Time is bounded by the product of both: 0.2 s. For a worker.
+// Whole `text` against an operator's regular expression in Java's syntax. An invalid expression, a text or expression
+// of more than 1,024 bytes, and a match that exceeds the step limit of Regex match nothing. Call it on a worker.
 bool matches_pattern(std::string_view text, const std::string& pattern);
 
 // The value of a client's attribute; nothing for one that it did not tell.
