@@ -120,7 +120,7 @@ ListOffsetsResponse failed_inside(const ListOffsetsRequest& request) {
   return response;
 }
 
-void fill(Answered& place, const engine::OffsetResult& answer, std::int16_t version) {
+void fill_answer(Answered& place, const engine::OffsetResult& answer, std::int16_t version) {
   ErrorCode error = of_existing(answer.error);
   if (error == ErrorCode::offset_not_available && !api::list_offsets_knows_not_available(version)) {
     error = ErrorCode::leader_not_available;
@@ -145,7 +145,7 @@ io::Task<ListOffsetsResponse> list_offsets(const ListOffsetsRequest& request, Re
     const auto answers = co_await context.doors.partitions->find_offsets(std::move(work.queries), isolation);
     for (std::size_t i = 0; i < answers.size(); ++i) {
       const auto [topic, partition] = work.places[i];
-      fill(work.response.topics[topic].partitions[partition], answers[i], context.version());
+      fill_answer(work.response.topics[topic].partitions[partition], answers[i], context.version());
     }
   }
   co_return std::move(work.response);

@@ -45,14 +45,15 @@ const metadata::TopicImage* find_topic(const AskedTopic& asked, bool by_id, cons
   return by_id ? image.find_topic(asked.topic_id) : image.find_topic(asked.name.view());
 }
 
-ErrorCode check(const AskedTopic& asked, const metadata::TopicImage* topic, bool by_id, const RequestContext& context) {
+ErrorCode check_topic(const AskedTopic& asked, const metadata::TopicImage* topic, bool by_id,
+                      const RequestContext& context) {
   if (by_id && topic == nullptr) return ErrorCode::unknown_topic_id;
   const std::string_view name = topic == nullptr ? asked.name.view() : std::string_view(topic->name);
   if (!context.allows(Operation::read, Resource::topic, name)) return ErrorCode::topic_authorization_failed;
   return topic == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::none;
 }
 
-void refuse(const AskedTopic& asked, ErrorCode error, AnsweredTopic& answer) {
+void set_error(const AskedTopic& asked, ErrorCode error, AnsweredTopic& answer) {
   for (const auto& partition : asked.partitions)
     answer.partitions.push_back({partition.partition_index, api::wire_code(error)});
 }
@@ -64,8 +65,8 @@ OffsetCommitRequest sift(const OffsetCommitRequest& request, bool by_id, const R
   known.topics.clear();
   for (const AskedTopic& asked : request.topics) {
     const metadata::TopicImage* topic = find_topic(asked, by_id, *context.image);
-    if (const ErrorCode error = check(asked, topic, by_id, context); error != ErrorCode::none) {
-      refuse(asked, error, answers.of(asked.name, asked.topic_id, by_id));
+    if (const ErrorCode error = check_topic(asked, topic, by_id, context); error != ErrorCode::none) {
+      set_error(asked, error, answers.of(asked.name, asked.topic_id, by_id));
       continue;
     }
     AskedTopic named;
@@ -91,7 +92,7 @@ io::Task<OffsetCommitResponse> offset_commit(const OffsetCommitRequest& request,
   Answers answers;
   if (!context.allows(Operation::read, Resource::group, request.group_id.view())) {
     for (const AskedTopic& asked : request.topics)
-      refuse(asked, ErrorCode::group_authorization_failed, answers.of(asked.name, asked.topic_id, by_id));
+      set_error(asked, ErrorCode::group_authorization_failed, answers.of(asked.name, asked.topic_id, by_id));
     co_return std::move(answers.response);
   }
   const OffsetCommitRequest known = sift(request, by_id, context, answers);
@@ -100,7 +101,7 @@ io::Task<OffsetCommitResponse> offset_commit(const OffsetCommitRequest& request,
   auto answer = co_await ask_group<OffsetCommitResponse>(request.group_id.view(), known, context);
   if (!answer) {
     for (const AskedTopic& topic : known.topics)
-      refuse(topic, answer.error(), answers.of(topic.name, topic.topic_id, by_id));
+      set_error(topic, answer.error(), answers.of(topic.name, topic.topic_id, by_id));
     co_return std::move(answers.response);
   }
   if (answers.response.topics.empty()) co_return std::move(*answer);

@@ -108,7 +108,7 @@ AskedGroup sift(Asked& asked, const RequestContext& context) {
   return known;
 }
 
-void ask(Asked& asked, Wanted wanted, const RequestContext& context) {
+void ask_coordinator(Asked& asked, Wanted wanted, const RequestContext& context) {
   const std::string_view id = asked.group.group_id.view();
   if (!context.allows(Operation::describe, Resource::group, id)) return;
   auto question = [group = sift(asked, context), wanted](const group::GroupMachine& machine) {
@@ -153,7 +153,7 @@ io::Task<OffsetFetchResponse> offset_fetch(const OffsetFetchRequest& request, Re
   const Wanted wanted = request.require_stable ? Wanted::stable : Wanted::newest;
   std::vector<Asked> all;
   for (AskedGroup& group : groups_of(request, context.version())) all.emplace_back().group = std::move(group);
-  for (Asked& asked : all) ask(asked, wanted, context);
+  for (Asked& asked : all) ask_coordinator(asked, wanted, context);
 
   std::vector<AnsweredGroup> groups;
   std::size_t partitions = 0;

@@ -55,7 +55,7 @@ bool is_share_key(std::string_view key) {
   return is_number && Uuid::from_text(key.substr(first + 1, last - first - 1)).has_value();
 }
 
-ErrorCode check(KeyType type, std::string_view key, const RequestContext& context) {
+ErrorCode check_key(KeyType type, std::string_view key, const RequestContext& context) {
   switch (type) {
     case KeyType::group:
       return context.allows(Operation::describe, Resource::group, key) ? ErrorCode::none
@@ -115,7 +115,7 @@ io::Task<FindCoordinatorResponse> find_coordinator(const FindCoordinatorRequest&
   std::vector<ErrorCode> errors;
   bool asks_for_any = false;
   for (const wire::Text& key : keys) {
-    errors.push_back(check(type, key.view(), context));
+    errors.push_back(check_key(type, key.view(), context));
     asks_for_any |= errors.back() == ErrorCode::none;
   }
   const std::string_view state_topic = state_topic_of(type);

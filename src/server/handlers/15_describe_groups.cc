@@ -17,7 +17,7 @@ using messages::DescribeGroupsRequest;
 using messages::DescribeGroupsResponse;
 using Described = DescribeGroupsResponse::DescribedGroup;
 
-io::Future<engine::Coordinated<Described>> ask(std::string_view group, const RequestContext& context) {
+io::Future<engine::Coordinated<Described>> ask_coordinator(std::string_view group, const RequestContext& context) {
   auto question = [id = std::string(group), version = context.version()](const group::GroupMachine& machine) {
     return machine.describe(id, version);
   };
@@ -43,7 +43,7 @@ io::Task<DescribeGroupsResponse> describe_groups(const DescribeGroupsRequest& re
       continue;
     }
     names.push_back(&group);
-    asked.push_back(ask(group.view(), context));
+    asked.push_back(ask_coordinator(group.view(), context));
   }
   const bool tells_operations =
       request.include_authorized_operations && api::describe_groups_has_operations(context.version());

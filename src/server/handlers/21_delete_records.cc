@@ -16,7 +16,7 @@ using api::ErrorCode;
 using messages::DeleteRecordsRequest;
 using messages::DeleteRecordsResponse;
 
-ErrorCode check(std::string_view name, std::int32_t index, const RequestContext& context) {
+ErrorCode check_partition(std::string_view name, std::int32_t index, const RequestContext& context) {
   if (!context.allows(Operation::remove, Resource::topic, name)) return ErrorCode::topic_authorization_failed;
   const metadata::TopicImage* image = context.image->find_topic(name);
   const bool exists = image != nullptr && image->find_partition(index) != nullptr;
@@ -46,7 +46,7 @@ io::Task<DeleteRecordsResponse> delete_records(const DeleteRecordsRequest& reque
   std::vector<Deed*> asked;
   for (auto& [name, partitions] : deeds) {
     for (auto& [index, deed] : partitions) {
-      deed.answer.error = check(name, index, context);
+      deed.answer.error = check_partition(name, index, context);
       if (deed.answer.error != ErrorCode::none) continue;
       queries.push_back({{context.image->find_topic(name)->id, index}, deed.before, deadline});
       asked.push_back(&deed);

@@ -20,8 +20,8 @@ using api::ErrorCode;
 using messages::TxnOffsetCommitRequest;
 using messages::TxnOffsetCommitResponse;
 
-void refuse(const TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic& asked, ErrorCode error,
-            TxnOffsetCommitResponse& response) {
+void set_error(const TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic& asked, ErrorCode error,
+               TxnOffsetCommitResponse& response) {
   auto& topic = response.topics.emplace_back();
   topic.name = asked.name;
   for (const auto& partition : asked.partitions)
@@ -30,7 +30,7 @@ void refuse(const TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic& asked, Er
 
 TxnOffsetCommitResponse refused(const TxnOffsetCommitRequest& request, ErrorCode error) {
   TxnOffsetCommitResponse response;
-  for (const auto& topic : request.topics) refuse(topic, error, response);
+  for (const auto& topic : request.topics) set_error(topic, error, response);
   return response;
 }
 
@@ -50,7 +50,7 @@ TxnOffsetCommitRequest sift(const TxnOffsetCommitRequest& request, const Request
   for (const auto& asked : request.topics) {
     const metadata::TopicImage* const topic = context.image->find_topic(asked.name.view());
     if (!context.allows(Operation::read, Resource::topic, asked.name.view())) {
-      refuse(asked, ErrorCode::topic_authorization_failed, response);
+      set_error(asked, ErrorCode::topic_authorization_failed, response);
       continue;
     }
     auto there = asked;
@@ -60,7 +60,7 @@ TxnOffsetCommitRequest sift(const TxnOffsetCommitRequest& request, const Request
     };
     std::erase_if(there.partitions, [&](const auto& partition) { return !exists(partition); });
     std::erase_if(gone.partitions, exists);
-    if (!gone.partitions.empty()) refuse(gone, ErrorCode::unknown_topic_or_partition, response);
+    if (!gone.partitions.empty()) set_error(gone, ErrorCode::unknown_topic_or_partition, response);
     if (!there.partitions.empty()) known.topics.push_back(std::move(there));
   }
   return known;

@@ -23,8 +23,8 @@ struct Move {
 };
 using Moves = std::map<std::string_view, std::map<std::int32_t, Move>>;
 
-ErrorCode check(std::string_view topic, std::int32_t index, std::string_view path, const CordonedDirectories& cordoned,
-                const RequestContext& context) {
+ErrorCode check_partition(std::string_view topic, std::int32_t index, std::string_view path,
+                          const CordonedDirectories& cordoned, const RequestContext& context) {
   const std::string future = engine::future_directory_name(topic, index, Uuid{});
   if (future.size() > engine::directory_name_max) return ErrorCode::invalid_topic_exception;
   const auto directory = context.doors.partitions->find_directory(path);
@@ -55,8 +55,8 @@ io::Task<AlterReplicaLogDirsResponse> alter_replica_log_dirs(const AlterReplicaL
   std::vector<Move*> asked;
   for (auto& [topic, partitions] : moves) {
     for (auto& [index, move] : partitions) {
-      move.error =
-          allowed ? check(topic, index, move.path, cordoned, context) : ErrorCode::cluster_authorization_failed;
+      move.error = allowed ? check_partition(topic, index, move.path, cordoned, context)
+                           : ErrorCode::cluster_authorization_failed;
       if (move.error != ErrorCode::none) continue;
       queries.push_back(
           {{context.image->find_topic(topic)->id, index}, *context.doors.partitions->find_directory(move.path)});

@@ -33,7 +33,7 @@ std::map<std::string, Mention> users_asked_for(const DescribeUserScramCredential
   return users;
 }
 
-void refuse(ErrorCode error, std::string text, Result& result) {
+void set_error(ErrorCode error, std::string text, Result& result) {
   result.error_code = api::wire_code(error);
   result.error_message = text;
 }
@@ -63,8 +63,8 @@ io::Task<DescribeUserScramCredentialsResponse> describe_user_scram_credentials(
     Result& result = response.results.emplace_back();
     result.user = user;
     if (mention == Mention::repeated) {
-      refuse(ErrorCode::duplicate_resource,
-             "Cannot describe SCRAM credentials for the same user twice in a single request: " + user, result);
+      set_error(ErrorCode::duplicate_resource,
+                "Cannot describe SCRAM credentials for the same user twice in a single request: " + user, result);
       continue;
     }
     for (std::int8_t mechanism = 1; mechanism <= 2; ++mechanism) {
@@ -76,7 +76,8 @@ io::Task<DescribeUserScramCredentialsResponse> describe_user_scram_credentials(
       info.iterations = credential->iterations;
     }
     if (!result.credential_infos.empty()) continue;
-    refuse(ErrorCode::resource_not_found, "Attempt to describe a user credential that does not exist: " + user, result);
+    set_error(ErrorCode::resource_not_found, "Attempt to describe a user credential that does not exist: " + user,
+              result);
   }
   co_return response;
 }

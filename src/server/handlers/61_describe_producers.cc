@@ -28,7 +28,7 @@ struct TopicError {
   std::string text;
 };
 
-TopicError check(std::string_view name, const metadata::TopicImage* image, const RequestContext& context) {
+TopicError check_topic(std::string_view name, const metadata::TopicImage* image, const RequestContext& context) {
   std::string problem = controller::topic_name_problem(name);
   if (!problem.empty()) return {ErrorCode::invalid_topic_exception, std::move(problem)};
   ErrorCode code = ErrorCode::none;
@@ -58,7 +58,7 @@ struct Questions {
   }
 };
 
-void fill(Partition& partition, const engine::ProducersResult& answer) {
+void fill_answer(Partition& partition, const engine::ProducersResult& answer) {
   partition.error_code = api::wire_code(answer.error);
   for (const engine::ActiveProducer& producer : answer.producers)
     partition.active_producers.push_back({producer.producer_id, producer.epoch, producer.last_sequence,
@@ -77,7 +77,7 @@ io::Task<void> fill_all(DescribeProducersResponse& response, const Questions& qu
     told[index.query] = true;
     if (pace.ends_turn(1 + answer.producers.size())) co_await pace.next_turn();
     if (repeated <= repeated_producers_max) {
-      fill(partition, answer);
+      fill_answer(partition, answer);
     } else {
       partition.error_code = api::wire_code(ErrorCode::unknown_server_error);
       partition.error_message = wire::Text(std::string("The request names partitions again and again."));
@@ -94,7 +94,7 @@ io::Task<DescribeProducersResponse> describe_producers(const DescribeProducersRe
   controller::TextAllowance texts;
   for (const auto& asked : request.topics) {
     const metadata::TopicImage* image = context.image->find_topic(asked.name.view());
-    const TopicError error = check(asked.name.view(), image, context);
+    const TopicError error = check_topic(asked.name.view(), image, context);
     DescribeProducersResponse::TopicResponse topic;
     topic.name = wire::Text::borrow(asked.name.view());  // lies in the frame, which the context holds
     for (const std::int32_t index : asked.partition_indexes) {

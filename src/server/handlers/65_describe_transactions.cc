@@ -23,7 +23,7 @@ ErrorCode refusal_of(std::string_view id, const RequestContext& context) {
   return id.empty() ? ErrorCode::invalid_request : ErrorCode::none;
 }
 
-void fill(Described& described, const txn::Transaction& transaction, const RequestContext& context) {
+void fill_answer(Described& described, const txn::Transaction& transaction, const RequestContext& context) {
   described.producer_id = transaction.producer.id;
   described.producer_epoch = transaction.producer.epoch;
   described.transaction_state = wire::Text(std::string(txn::state_name(transaction.state)));
@@ -61,7 +61,7 @@ io::Task<DescribeTransactionsResponse> describe_transactions(const messages::Des
     } else if (!found->has_value()) {
       described.error_code = api::wire_code(ErrorCode::transactional_id_not_found);
     } else {
-      fill(described, **found, context);
+      fill_answer(described, **found, context);
     }
   }
   co_return response;

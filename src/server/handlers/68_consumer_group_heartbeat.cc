@@ -13,7 +13,7 @@ using api::ErrorCode;
 using messages::ConsumerGroupHeartbeatRequest;
 using messages::ConsumerGroupHeartbeatResponse;
 
-ErrorCode check(const ConsumerGroupHeartbeatRequest& request, const RequestContext& context) {
+ErrorCode check_request(const ConsumerGroupHeartbeatRequest& request, const RequestContext& context) {
   if (!speaks_consumer_protocol(context)) return ErrorCode::unsupported_version;
   if (!context.allows(Operation::read, Resource::group, request.group_id.view()))
     return ErrorCode::group_authorization_failed;
@@ -28,7 +28,7 @@ ErrorCode check(const ConsumerGroupHeartbeatRequest& request, const RequestConte
 
 io::Task<ConsumerGroupHeartbeatResponse> consumer_group_heartbeat(const ConsumerGroupHeartbeatRequest& request,
                                                                   RequestContext& context) {
-  if (const ErrorCode error = check(request, context); error != ErrorCode::none)
+  if (const ErrorCode error = check_request(request, context); error != ErrorCode::none)
     co_return failed<ConsumerGroupHeartbeatResponse>(error);
   auto answer = co_await ask_group<ConsumerGroupHeartbeatResponse>(request.group_id.view(), request, context);
   co_return answer_or_error(std::move(answer));

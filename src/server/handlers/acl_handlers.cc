@@ -63,7 +63,7 @@ constexpr Handler altering() {
       ListenerReach::both);
 }
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     list_handler<DescribeAclsRequest, DescribeAclsResponse, describe_acls, rule::cluster(Operation::describe)>(
         ListenerReach::both),
     altering<CreateAclsRequest, CreateAclsResponse>(),
@@ -72,6 +72,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> acl_handlers() { return handlers; }
+std::span<const Handler> acl_handlers() { return handler_table; }
 
 }  // namespace highwater::server

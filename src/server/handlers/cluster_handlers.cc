@@ -37,7 +37,7 @@ namespace {
 
 using namespace messages;
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     list_handler<MetadataRequest, MetadataResponse, metadata_of, rule::per_resource, too_many_topics>(),
     handler<ApiVersionsRequest, ApiVersionsResponse, api_versions, rule::anyone>(ListenerReach::both),
     list_handler<CreateTopicsRequest, CreateTopicsResponse, create_topics, rule::per_resource>(ListenerReach::both),
@@ -66,6 +66,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> cluster_handlers() { return handlers; }
+std::span<const Handler> cluster_handlers() { return handler_table; }
 
 }  // namespace highwater::server

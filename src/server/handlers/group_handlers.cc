@@ -47,7 +47,7 @@ namespace {
 
 using namespace messages;
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     list_handler<OffsetCommitRequest, OffsetCommitResponse, offset_commit, rule::per_resource>(),
     list_handler<OffsetFetchRequest, OffsetFetchResponse, offset_fetch, rule::per_resource>(),
     list_handler<FindCoordinatorRequest, FindCoordinatorResponse, find_coordinator, rule::per_resource>(),
@@ -79,6 +79,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> group_handlers() { return handlers; }
+std::span<const Handler> group_handlers() { return handler_table; }
 
 }  // namespace highwater::server

@@ -22,7 +22,7 @@ namespace {
 
 using namespace messages;
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     direct_handler<ProduceRequest, produce, rule::per_resource>(),
     handler<FetchRequest, FetchResponse, fetch, rule::per_resource>(),
     list_handler<ListOffsetsRequest, ListOffsetsResponse, list_offsets, rule::per_resource>(),
@@ -37,6 +37,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> log_handlers() { return handlers; }
+std::span<const Handler> log_handlers() { return handler_table; }
 
 }  // namespace highwater::server

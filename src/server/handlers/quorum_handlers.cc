@@ -35,7 +35,7 @@ using namespace messages;
 
 constexpr ListenerReach controllers = ListenerReach::controllers;
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     handler<FetchRequest, FetchResponse, fetch_metadata_log, rule::nodes_only>(controllers),
     handler<VoteRequest, VoteResponse, vote, rule::nodes_only>(controllers),
     handler<BeginQuorumEpochRequest, BeginQuorumEpochResponse, begin_quorum_epoch, rule::nodes_only>(controllers),
@@ -56,6 +56,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> quorum_handlers() { return handlers; }
+std::span<const Handler> quorum_handlers() { return handler_table; }
 
 }  // namespace highwater::server

@@ -35,7 +35,7 @@ constexpr Handler quiet(Handler handler) {
   return handler;
 }
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     list_handler<DescribeConfigsRequest, DescribeConfigsResponse, describe_configs, rule::per_resource>(
         ListenerReach::both),
     list_handler<AlterConfigsRequest, AlterConfigsResponse, alter_configs, rule::per_resource>(ListenerReach::both),
@@ -60,6 +60,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> settings_handlers() { return handlers; }
+std::span<const Handler> settings_handlers() { return handler_table; }
 
 }  // namespace highwater::server

@@ -21,7 +21,7 @@ namespace {
 
 using namespace messages;
 
-constexpr Handler handlers[] = {
+constexpr Handler handler_table[] = {
     list_handler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, add_partitions_to_txn, rule::per_resource>(),
     handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, add_offsets_to_txn, rule::per_resource>(),
     handler<EndTxnRequest, EndTxnResponse, end_txn, rule::per_resource>(),
@@ -34,6 +34,6 @@ constexpr Handler handlers[] = {
 
 }  // namespace
 
-std::span<const Handler> txn_handlers() { return handlers; }
+std::span<const Handler> txn_handlers() { return handler_table; }
 
 }  // namespace highwater::server

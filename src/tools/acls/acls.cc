@@ -15,7 +15,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "A server of the cluster."},
@@ -48,9 +48,9 @@ constexpr std::array rules = {
     OptionRule{"force", Takes::nothing, "", "Do not ask before removing."},
 };
 
-constexpr std::string_view purpose = "This tool helps to manage acls on kafka.";
+constexpr std::string_view purpose_text = "This tool helps to manage acls on kafka.";
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   const bool server = options.has("bootstrap-server"), controller = options.has("bootstrap-controller");
   if (server && controller)
     return misused("Only one of --bootstrap-server or --bootstrap-controller must be specified");
@@ -168,13 +168,13 @@ Outcome<void> work(const Options& options) {
 }  // namespace
 
 int run_acls(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const auto fine = check(*options); !fine) return tell_usage(rules, fine.error().text);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const auto fine = check_options(*options); !fine) return tell_usage(option_rules, fine.error().text);
   const Outcome<void> done = work(*options);
   if (done) return success;
-  if (done.error().type.empty()) return tell_usage(rules, done.error().text);
+  if (done.error().type.empty()) return tell_usage(option_rules, done.error().text);
   say("Error while executing ACL command: {}\n{}\n", done.error().text, done.error().as_thrown());
   return failed;
 }

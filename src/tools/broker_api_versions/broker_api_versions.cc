@@ -15,14 +15,14 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
     OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
 };
 
-constexpr std::string_view purpose = "This tool helps to retrieve broker version information.";
+constexpr std::string_view purpose_text = "This tool helps to retrieve broker version information.";
 
 std::string usable_text(const api::Api& api, std::int16_t lowest, std::int16_t highest) {
   if (api.highest < lowest) return " [unusable: node too new]";
@@ -90,10 +90,11 @@ Refusal bare(const Refusal& refusal) {
 }  // namespace
 
 int run_broker_api_versions(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const auto given = need(*options, {"bootstrap-server"}); !given) return tell_usage(rules, given.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const auto given = need(*options, {"bootstrap-server"}); !given)
+    return tell_usage(option_rules, given.error().text);
   const Outcome<Connection> connection = read_connection(*options);
   if (!connection) return tell_thrown(connection.error());
   const auto session = Session::open(*connection);

@@ -25,7 +25,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to read."},
     ArgumentRule{"--keys", "-k", Takes::text, Need::none,
                  "Also print keys, with this separator between key and value."},
@@ -40,8 +40,8 @@ constexpr std::array rules = {
     config_rule,
     ArgumentRule{"--output", "-o", Takes::text, Need::none, "table (the bare values, default) or json."},
 };
-constexpr ProgramRule program{
-    "highwater consume", "Prints the records of a topic, from its beginning until ^C.", rules, {}};
+constexpr ProgramRule program_rule{
+    "highwater consume", "Prints the records of a topic, from its beginning until ^C.", option_rules, {}};
 
 std::string text_of(ByteView bytes) { return {reinterpret_cast<const char*>(bytes.data()), bytes.size()}; }
 Json json_of(const records::Nullable& value) { return value.present ? Json(text_of(value.bytes)) : Json(); }
@@ -280,8 +280,8 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
 int run_consume(std::span<const std::string> words) { return run_consume_with(words, nullptr); }
 
 int run_consume_with(std::span<const std::string> words, OpenCodec open_codec) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_person(program, arguments.error());
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_person(program_rule, arguments.error());
   if (arguments->has("--schema") && open_codec == nullptr) return node::exec_services("consume", words);
   const Outcome<int> status = work(*arguments, open_codec);
   return status ? *status : tell_person(status.error());

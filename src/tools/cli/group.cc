@@ -19,12 +19,12 @@ using Json = nlohmann::ordered_json;
 constexpr std::array list_rules = {server_rule, config_rule, output_rule};
 constexpr std::array one_rules = {ArgumentRule{"group", "", Takes::text, Need::required, "The group ID."}, server_rule,
                                   config_rule, output_rule};
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"list", "List all groups.", list_rules},
     CommandRule{"show", "Show a group's offset, lag and consumer for each partition.", one_rules},
     CommandRule{"delete", "Delete an empty group and its offsets.", one_rules},
 };
-constexpr ProgramRule program{"highwater group", "Lists, shows and deletes consumer groups.", {}, commands};
+constexpr ProgramRule program_rule{"highwater group", "Lists, shows and deletes consumer groups.", {}, subcommands};
 
 Outcome<void> list(const Target& target) {
   const auto groups = list_groups(*target.session, {});
@@ -113,8 +113,8 @@ Outcome<void> work(const Arguments& arguments) {
 }  // namespace
 
 int run_group(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, with_command(words));
-  if (!arguments) return tell_person(program, arguments.error());
+  const auto arguments = Arguments::read(program_rule, with_command(words));
+  if (!arguments) return tell_person(program_rule, arguments.error());
   const Outcome<void> done = work(*arguments);
   return done ? end_well() : tell_person(done.error());
 }

@@ -21,7 +21,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to write to."},
     ArgumentRule{"--keys", "-k", Takes::text, Need::none,
                  "Separator between key and value, such as ':' in 'key:value'."},
@@ -36,7 +36,8 @@ constexpr std::array rules = {
     server_rule,
     config_rule,
 };
-constexpr ProgramRule program{"highwater produce", "Writes each line of standard input as a record.", rules, {}};
+constexpr ProgramRule program_rule{
+    "highwater produce", "Writes each line of standard input as a record.", option_rules, {}};
 
 constexpr std::size_t line_bytes_max = 256 << 20;
 constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
@@ -235,8 +236,8 @@ Outcome<int> work_from_segment(const Arguments& arguments, const std::string& pa
 int run_produce(std::span<const std::string> words) { return run_produce_with(words, nullptr); }
 
 int run_produce_with(std::span<const std::string> words, OpenCodec open_codec) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_person(program, arguments.error());
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_person(program_rule, arguments.error());
   if (arguments->has("--schema") && open_codec == nullptr) return node::exec_services("produce", words);
   const std::optional<std::string> segment = arguments->text("--segment");
   const Outcome<int> status = segment ? work_from_segment(*arguments, *segment) : work(*arguments, open_codec, nullptr);

@@ -38,13 +38,13 @@ constexpr std::array create_rules = {
     config_rule,
     output_rule,
 };
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"list", "List all topics with their record counts.", list_rules},
     CommandRule{"show", "Show a topic's partitions, leaders, offsets and configuration.", one_rules},
     CommandRule{"create", "Create a topic.", create_rules},
     CommandRule{"delete", "Delete a topic and its records.", one_rules},
 };
-constexpr ProgramRule program{"highwater topic", "Lists, shows, creates and deletes topics.", {}, commands};
+constexpr ProgramRule program_rule{"highwater topic", "Lists, shows, creates and deletes topics.", {}, subcommands};
 
 Outcome<std::set<std::string>> known_topics(Session& session) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -200,8 +200,8 @@ Outcome<void> work(const Arguments& arguments) {
 }  // namespace
 
 int run_topic(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, with_command(words));
-  if (!arguments) return tell_person(program, arguments.error());
+  const auto arguments = Arguments::read(program_rule, with_command(words));
+  if (!arguments) return tell_person(program_rule, arguments.error());
   const Outcome<void> done = work(*arguments);
   return done ? end_well() : tell_person(done.error());
 }

@@ -15,7 +15,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -35,13 +35,13 @@ constexpr std::array rules = {
     OptionRule{"metrics", Takes::text, "m1,m2", "What the names of the metrics begin with."},
 };
 
-constexpr std::string_view purpose = "This tool helps to manipulate and describe client metrics configurations.";
+constexpr std::string_view purpose_text = "This tool helps to manipulate and describe client metrics configurations.";
 
 std::unexpected<Refusal> refused(std::string text) {
   return thrown("java.lang.IllegalArgumentException", std::move(text));
 }
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (options.count({"alter", "delete", "describe", "list"}) != 1)
     return misused("Command must include exactly one action: --alter, --delete, --describe or --list.");
   if (!options.has("bootstrap-server")) return refused("--bootstrap-server must be specified.");
@@ -129,10 +129,11 @@ Outcome<void> work(Session& session, const Options& options, const std::optional
 }  // namespace
 
 int run_client_metrics(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check(*options); !checked) return tell_refusal(rules, checked.error());
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   const auto name = options->text("name");
   if (!name) return tell_thrown(name.error());
   const Outcome<Connection> connection = read_connection(*options);

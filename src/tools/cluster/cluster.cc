@@ -28,13 +28,13 @@ constexpr std::array endpoint_arguments = {
     server, controller, old_config, config,
     ArgumentRule{"--include-fenced-brokers", "", Takes::nothing, Need::none, "Brokers that are fenced too."}};
 
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"cluster-id", "Print the id of the cluster.", id_arguments},
     CommandRule{"unregister", "Let the cluster forget a broker that will not come back.", unregister_arguments},
     CommandRule{"list-endpoints", "List the nodes and where they listen.", endpoint_arguments},
 };
 
-constexpr ProgramRule program{"kafka-cluster", "The Kafka cluster tool.", {}, commands};
+constexpr ProgramRule program_rule{"kafka-cluster", "The Kafka cluster tool.", {}, subcommands};
 
 using Description = admin::ClusterDescription;
 
@@ -108,8 +108,8 @@ Outcome<void> work(const Arguments& arguments) {
 }  // namespace
 
 int run_cluster(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_misread(program, arguments.error(), failed);
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_misread(program_rule, arguments.error(), failed);
   const Outcome<void> done = work(*arguments);
   return done ? success : tell_thrown(done.error());
 }

@@ -19,7 +19,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, client-metrics or "
     "group";
 
@@ -260,7 +260,7 @@ bool is_told_alone(const Refusal& refusal) {
 int run_configs(std::span<const std::string> arguments) {
   const Outcome<Options> options = Options::read(config_rules(), arguments);
   if (!options) return tell_thrown(terse(options.error().text).error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   const Outcome<void> done = work(*options);
   if (done) return success;
   if (done.error().type.empty()) return tell_usage(config_rules(), done.error().text);

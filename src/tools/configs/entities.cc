@@ -14,7 +14,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "A server of the cluster, or several of them."},
@@ -165,7 +165,7 @@ bool Entities::has_name() const {
   return std::ranges::any_of(names, [](const std::string& name) { return !name.empty(); });
 }
 
-OptionRules config_rules() { return rules; }
+OptionRules config_rules() { return option_rules; }
 
 Outcome<Entities> read_entities(const Options& options) {
   if (options.count({"alter", "describe"}) != 1)

@@ -16,7 +16,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"topic", Takes::text, "topic", "The topic to read."},
@@ -49,7 +49,7 @@ constexpr std::array rules = {
     OptionRule{"group", Takes::text, "group", "Share the work with this group, and keep its offsets."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool helps to read data from Kafka topics and outputs it to standard output.";
 constexpr std::string_view logger = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 
@@ -65,7 +65,7 @@ struct Plan {
   bool skips_errors = false;
 };
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (auto one = need_one_of(options, {"topic", "include"}); !one) return one;
   if (options.has("partition")) {
     if (!options.has("topic")) return misused("The topic is required when partition is specified.");
@@ -235,13 +235,14 @@ int print_records(const Options& options, Plan plan) {
 }  // namespace
 
 int run_console_consumer(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check(*options); !checked) return tell_refusal(rules, checked.error());
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   Outcome<Plan> plan = read_plan(*options);
   if (plan) return print_records(*options, std::move(*plan));
-  if (plan.error().type.empty() || plan.error().type == terse_type) return tell_refusal(rules, plan.error());
+  if (plan.error().type.empty() || plan.error().type == terse_type) return tell_refusal(option_rules, plan.error());
   complain("Exception in thread \"main\" {}\n", plan.error().as_thrown());
   return failed;
 }

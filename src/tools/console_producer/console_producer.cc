@@ -19,7 +19,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"topic", Takes::text, "topic", "REQUIRED: the topic to write to."},
@@ -50,7 +50,7 @@ constexpr std::array rules = {
     OptionRule{"command-config", Takes::text, "file", "A file of such properties."},
 };
 
-constexpr std::string_view purpose = "This tool helps to read data from standard input and publish it to Kafka.";
+constexpr std::string_view purpose_text = "This tool helps to read data from standard input and publish it to Kafka.";
 constexpr std::string_view line_reader_class = "org.apache.kafka.tools.LineMessageReader";
 constexpr std::size_t line_bytes_max = std::size_t{256} << 20;
 
@@ -83,7 +83,7 @@ bool has_port(std::string_view servers) {
   });
 }
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (auto given = need(options, {"topic"}); !given) return given;
   struct Renamed {
     std::string_view name, former;
@@ -261,10 +261,11 @@ int copy(const Options& options) {
 }  // namespace
 
 int run_console_producer(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check(*options); !checked) return tell_refusal(rules, checked.error());
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   return copy(*options);
 }
 

@@ -17,7 +17,7 @@ namespace {
 
 using client::AcknowledgeType;
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -43,7 +43,7 @@ constexpr std::array rules = {
     OptionRule{"enable-systest-events", Takes::nothing, "", "Say when the consumer has ended."},
 };
 
-constexpr std::string_view purpose = "This tool prints the records of a topic as a member of a share group.";
+constexpr std::string_view purpose_text = "This tool prints the records of a topic as a member of a share group.";
 constexpr std::string_view logger = "org.apache.kafka.tools.consumer.ConsoleShareConsumer";
 constexpr std::string_view terminating = "Error processing message, terminating consumer process: ";
 constexpr Duration poll_wait = Duration::from_ms(200);
@@ -59,7 +59,7 @@ struct Plan {
   bool rejects_errors = false;
 };
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (!options.has("topic")) return misused("--topic is a required argument");
   if (auto given = need(options, {"bootstrap-server"}); !given) return given;
   if (options.count({"reject", "release"}) == 2)
@@ -70,7 +70,7 @@ Outcome<void> check(const Options& options) {
 }
 
 Outcome<Plan> read_plan(const Options& options) {
-  if (const Outcome<void> checked = check(options); !checked) return std::unexpected(checked.error());
+  if (const Outcome<void> checked = check_options(options); !checked) return std::unexpected(checked.error());
   Outcome<Properties> properties = read_consumer_properties(options, "consumer-config");
   if (!properties) return std::unexpected(properties.error());
   properties->try_emplace("group.id", "console-share-consumer");
@@ -208,12 +208,12 @@ int print_records(const Options& options, Plan plan) {
 }  // namespace
 
 int run_console_share_consumer(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   Outcome<Plan> plan = read_plan(*options);
   if (plan) return print_records(*options, std::move(*plan));
-  if (plan.error().type.empty() || plan.error().type == terse_type) return tell_refusal(rules, plan.error());
+  if (plan.error().type.empty() || plan.error().type == terse_type) return tell_refusal(option_rules, plan.error());
   complain("Exception in thread \"main\" {}\n", plan.error().as_thrown());
   return failed;
 }

@@ -20,7 +20,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, or reset "
     "consumer group offsets.";
 
@@ -142,7 +142,7 @@ int run_consumer_groups(std::span<const std::string> arguments) {
     complain("Exception in thread \"main\" {}\n", options.error().as_thrown());
     return failed;
   }
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   if (const Outcome<void> checked = check_group_options(*options); !checked)
     return tell_refusal(group_rules(), checked.error());
   if (options->has("validate-regex")) return validate_expression(options->values("validate-regex").front());

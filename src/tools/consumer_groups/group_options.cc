@@ -9,7 +9,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port",
@@ -83,7 +83,7 @@ Outcome<void> check_one_scenario(const Options& options) {
   return {};
 }
 
-OptionRules group_rules() { return rules; }
+OptionRules group_rules() { return option_rules; }
 
 Outcome<void> check_group_options(const Options& options) {
   if (!options.has("validate-regex"))

@@ -15,7 +15,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -38,10 +38,10 @@ constexpr std::array rules = {
     OptionRule{"hide-header", Takes::nothing, "", "Leave out the titles of the columns."},
 };
 
-constexpr std::string_view purpose = "This tool is used to verify the consumer performance.";
+constexpr std::string_view purpose_text = "This tool is used to verify the consumer performance.";
 constexpr double mebibyte = 1024.0 * 1024.0;
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (auto given = need(options, {"bootstrap-server"}); !given) return given;
   if (auto one = need_one_of(options, {"topic", "include"}); !one) return one;
   if (auto one = need_one_of(options, {"messages", "num-records"}); !one) return one;
@@ -235,10 +235,11 @@ Outcome<int> measure(const Options& options) {
 }  // namespace
 
 int run_consumer_perf_test(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check(*options); !checked) return tell_refusal(rules, checked.error());
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   const Outcome<int> status = measure(*options);
   return status ? *status : tell_thrown(status.error());
 }

@@ -16,7 +16,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -36,7 +36,7 @@ constexpr std::array rules = {
     OptionRule{"hmac", Takes::text, "base64", "The HMAC of the token."},
 };
 
-constexpr std::string_view purpose = "This tool helps to create, renew, expire, or describe delegation tokens.";
+constexpr std::string_view purpose_text = "This tool helps to create, renew, expire, or describe delegation tokens.";
 
 Outcome<void> check_options(const Options& options) {
   if (options.count({"create", "renew", "expire", "describe"}) != 1)
@@ -142,11 +142,11 @@ Outcome<void> work(const Options& options) {
 }  // namespace
 
 int run_delegation_tokens(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   const Outcome<void> done = work(*options);
-  return done ? success : tell_refusal(rules, done.error());
+  return done ? success : tell_refusal(option_rules, done.error());
 }
 
 }  // namespace highwater::tools

@@ -14,7 +14,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -23,7 +23,7 @@ constexpr std::array rules = {
     OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool helps to delete records of the given partitions down to the specified offset.";
 
 using Wanted = std::map<PartitionName, Offset>;
@@ -73,11 +73,11 @@ Outcome<void> work(const Options& options) {
 }  // namespace
 
 int run_delete_records(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   if (const auto given = need(*options, {"bootstrap-server", "offset-json-file"}); !given)
-    return tell_usage(rules, given.error().text);
+    return tell_usage(option_rules, given.error().text);
   const Outcome<void> done = work(*options);
   return done ? success : tell_thrown(done.error());
 }

@@ -17,7 +17,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"files", Takes::text, "a,b", "REQUIRED: .log, .index, .timeindex, .snapshot, .txnindex or .checkpoint."},
@@ -38,7 +38,7 @@ constexpr std::array rules = {
     OptionRule{"remote-log-metadata-decoder", Takes::nothing, "", "The same of __remote_log_metadata."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool helps to parse a log file and dump its contents to the console, useful for debugging a seemingly "
     "corrupt log segment.";
 
@@ -194,10 +194,10 @@ Outcome<void> work(const Options& options) {
 }  // namespace
 
 int run_dump_log(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (options) {
-    if (const auto ended = help_or_version(*options, purpose)) return *ended;
-    if (const auto given = need(*options, {"files"}); !given) return tell_usage(rules, given.error().text);
+    if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+    if (const auto given = need(*options, {"files"}); !given) return tell_usage(option_rules, given.error().text);
   }
   const Outcome<void> done = options ? work(*options) : std::unexpected(options.error());
   if (done) return success;

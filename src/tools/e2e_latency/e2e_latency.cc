@@ -15,7 +15,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -32,7 +32,7 @@ constexpr std::array rules = {
     OptionRule{"command-config", Takes::text_or_nothing, "file", "Properties of the producer and the consumer."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool measures end-to-end latency in Kafka by sending messages and timing their reception.";
 constexpr std::string_view places =
     "bootstrap-server topic num-records producer-acks record-size [optional] command-config";
@@ -271,14 +271,14 @@ Outcome<int> work(const Options& options, Plan plan) {
 int run_e2e_latency(std::span<const std::string> arguments) {
   const Outcome<std::vector<std::string>> words = with_names(arguments);
   if (!words) return tell_thrown(words.error());
-  const Outcome<Options> options = Options::read(rules, *words);
-  if (!options) return tell_usage(rules, options.error().text);
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  const Outcome<Options> options = Options::read(option_rules, *words);
+  if (!options) return tell_usage(option_rules, options.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   if (const auto given = need(*options, {"bootstrap-server", "topic", "num-records", "producer-acks", "record-size"});
       !given)
-    return tell_usage(rules, given.error().text);
+    return tell_usage(option_rules, given.error().text);
   Outcome<Plan> plan = read_plan(*options);
-  if (!plan) return tell_refusal(rules, plan.error());
+  if (!plan) return tell_refusal(option_rules, plan.error());
   const Outcome<int> status = work(*options, std::move(*plan));
   return status ? *status : tell_thrown(status.error());
 }

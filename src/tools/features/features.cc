@@ -39,7 +39,7 @@ constexpr std::array mapping_arguments = {release};
 constexpr std::array dependency_arguments = {
     ArgumentRule{"--feature", "", Takes::text, Need::required, "name=level, as often as needed."}};
 
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"describe", "Show the features and their levels.", describe_arguments},
     CommandRule{"upgrade", "Raise levels of features.", upgrade_arguments},
     CommandRule{"downgrade", "Lower levels of features.", downgrade_arguments},
@@ -47,8 +47,8 @@ constexpr std::array commands = {
     CommandRule{"version-mapping", "Show the features of a release.", mapping_arguments},
     CommandRule{"feature-dependencies", "Show what a level of a feature needs.", dependency_arguments},
 };
-constexpr ProgramRule program{"kafka-features", "This tool manages feature flags in Kafka.", program_arguments,
-                              commands};
+constexpr ProgramRule program_rule{"kafka-features", "This tool manages feature flags in Kafka.", program_arguments,
+                                   subcommands};
 
 std::unexpected<Refusal> unreadable(std::string_view text, std::string_view why) {
   return terse(fmt::format("Can't parse feature=level string {}: {}", text, why));
@@ -207,8 +207,8 @@ int tell(const Outcome<void>& done) {
 }  // namespace
 
 int run_features(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments && arguments.error().help) return tell_misread(program, arguments.error(), success);
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments && arguments.error().help) return tell_misread(program_rule, arguments.error(), success);
   if (!arguments) return tell_wrong(arguments.error().text);
   if (arguments->command() == "version-mapping") return tell(map_version(*arguments));
   if (arguments->command() == "feature-dependencies") return tell(tell_dependencies(*arguments));

@@ -15,7 +15,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -31,7 +31,7 @@ constexpr std::array rules = {
                "Leave out the topics that the cluster keeps for itself."},
 };
 
-constexpr std::string_view purpose = "An interactive shell for getting topic-partition offsets.";
+constexpr std::string_view purpose_text = "An interactive shell for getting topic-partition offsets.";
 
 constexpr std::array<std::pair<std::string_view, OffsetTime>, 6> times = {{
     {"latest", OffsetTime::latest},
@@ -102,14 +102,15 @@ int tell(const Refusal& refusal) {
 }  // namespace
 
 int run_get_offsets(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell(terse(options.error().text).error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const auto given = need(*options, {"bootstrap-server"}); !given) return tell_usage(rules, given.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const auto given = need(*options, {"bootstrap-server"}); !given)
+    return tell_usage(option_rules, given.error().text);
   const Outcome<Connection> connection = read_connection(*options);
   if (!connection) return tell(connection.error());
   if (!has_ports(connection->servers))
-    return tell_usage(rules, "Please provide valid host:port like host1:9091,host2:9092\n");
+    return tell_usage(option_rules, "Please provide valid host:port like host1:9091,host2:9092\n");
   const Outcome<void> done = print_offsets(*options, *connection);
   return done ? success : tell(done.error());
 }

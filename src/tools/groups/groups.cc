@@ -14,7 +14,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -27,7 +27,7 @@ constexpr std::array rules = {
     OptionRule{"streams", Takes::nothing, "", "Only groups of Kafka Streams."},
 };
 
-constexpr std::string_view purpose = "This tool helps to list groups of all types.";
+constexpr std::string_view purpose_text = "This tool helps to list groups of all types.";
 constexpr std::array<std::string_view, 4> types = {"classic", "consumer", "share", "streams"};
 constexpr std::size_t column_min = 20;
 
@@ -68,7 +68,7 @@ Outcome<void> print_groups(Session& session, const Wanted& wanted) {
   return {};
 }
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   if (!options.has("list")) return misused("Command must include exactly one action: --list.");
   if (const Outcome<Wanted> wanted = read_wanted(options); !wanted) return std::unexpected(wanted.error());
   if (auto alone = exclude(options, "consumer", {"group-type", "protocol", "share", "streams"}); !alone) return alone;
@@ -79,12 +79,13 @@ Outcome<void> check(const Options& options) {
 }  // namespace
 
 int run_groups(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
   if (!options->has("help") && !options->has("version") && !options->has("bootstrap-server"))
-    return tell_usage(rules, "Missing required option(s) [bootstrap-server]");
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check(*options); !checked) return tell_refusal(rules, checked.error());
+    return tell_usage(option_rules, "Missing required option(s) [bootstrap-server]");
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   const Outcome<Connection> connection = read_connection(*options);
   if (!connection) return tell_thrown(connection.error());
   const auto session = Session::open(*connection);

@@ -17,7 +17,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -33,7 +33,7 @@ constexpr std::array rules = {
                "does, which may lose records."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are "
     "preferred replicas and unclean replicas.";
 constexpr std::string_view failed_type = "org.apache.kafka.tools.AdminCommandFailedException";
@@ -43,7 +43,7 @@ constexpr std::int32_t election_timeout_ms = 30'000;
 
 std::unexpected<Refusal> refused(std::string text) { return thrown(std::string(failed_type), std::move(text)); }
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   std::vector<std::string_view> missing;
   for (const std::string_view name : {"bootstrap-server", "election-type"})
     if (!options.has(name)) missing.push_back(name);
@@ -171,12 +171,12 @@ Outcome<void> work(const Options& options) {
 }  // namespace
 
 int run_leader_election(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  Outcome<void> done = check(*options);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  Outcome<void> done = check_options(*options);
   if (done) done = work(*options);
-  return done ? success : tell_refusal(rules, done.error());
+  return done ? success : tell_refusal(option_rules, done.error());
 }
 
 }  // namespace highwater::tools

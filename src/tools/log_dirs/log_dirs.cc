@@ -18,7 +18,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;  // the order of Apache's tool
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -28,7 +28,7 @@ constexpr std::array rules = {
     OptionRule{"broker-list", Takes::text, "0,1", "Only these brokers (all)."},
 };
 
-constexpr std::string_view purpose = "This tool helps to query log directory usage on the specified brokers.";
+constexpr std::string_view purpose_text = "This tool helps to query log directory usage on the specified brokers.";
 
 Outcome<std::vector<std::string>> read_list(const Options& options, std::string_view name) {
   const auto text = options.text(name);
@@ -109,11 +109,11 @@ Outcome<void> print_directories(Session& session, const Options& options) {
 }  // namespace
 
 int run_log_dirs(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   if (const auto given = need(*options, {"bootstrap-server", "describe"}); !given)
-    return tell_usage(rules, given.error().text);
+    return tell_usage(option_rules, given.error().text);
   const Outcome<Connection> connection = read_connection(*options);
   if (!connection) return tell_thrown(connection.error());
   const auto session = Session::open(*connection);

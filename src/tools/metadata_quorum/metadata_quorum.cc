@@ -35,13 +35,13 @@ constexpr std::array remove_arguments = {
     ArgumentRule{"--controller-id", "-i", Takes::integer, Need::required, "The number of the controller."},
     dry_run,
 };
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"describe", "Describe the metadata quorum info", describe_arguments},
     CommandRule{"add-controller", "Add a controller to the quorum.", add_arguments},
     CommandRule{"remove-controller", "Remove a controller from the quorum.", remove_arguments},
 };
-constexpr ProgramRule program{"kafka-metadata-quorum", "This tool describes kraft metadata quorum status.",
-                              program_arguments, commands};
+constexpr ProgramRule program_rule{"kafka-metadata-quorum", "This tool describes kraft metadata quorum status.",
+                                   program_arguments, subcommands};
 
 using Quorum = admin::QuorumDescription;
 using Replica = admin::QuorumReplica;
@@ -185,8 +185,8 @@ Outcome<void> work(const Arguments& arguments) {
 }  // namespace
 
 int run_metadata_quorum(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_misread(program, arguments.error(), success);
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_misread(program_rule, arguments.error(), success);
   const Outcome<void> done = work(*arguments);
   return done ? success : tell_thrown(done.error());
 }

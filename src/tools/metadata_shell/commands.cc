@@ -29,7 +29,7 @@ constexpr std::array history_arguments = {
 constexpr std::array man_arguments = {ArgumentRule{"cmd", "", Takes::text, Need::required, "The command to explain."}};
 
 // Those that need no shell come first.
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"cat", "Print files of the metadata.", cat_arguments},
     CommandRule{"find", "Print every path below a folder.", find_arguments},
     CommandRule{"ls", "List what is in a folder.", list_arguments},
@@ -43,8 +43,8 @@ constexpr std::array commands = {
 };
 constexpr std::size_t commands_without_shell = 4;
 
-ProgramRule program(Commands::Mode mode) {
-  const std::span<const CommandRule> all = commands;
+ProgramRule program_rule(Commands::Mode mode) {
+  const std::span<const CommandRule> all = subcommands;
   return {"", "", {}, mode == Commands::Mode::shell ? all : all.first(commands_without_shell)};
 }
 
@@ -53,15 +53,15 @@ constexpr std::size_t narrowest_column = 4;
 
 void tell_help() {
   say("These commands walk through the metadata:\n\n");
-  std::vector<CommandRule> sorted(commands.begin(), commands.end());
+  std::vector<CommandRule> sorted(subcommands.begin(), subcommands.end());
   std::ranges::sort(sorted, {}, &CommandRule::name);
   for (const CommandRule& each : sorted) say("  {:<9}{}\n", each.name, each.meaning);
   say("\nPaths may hold *, ? and {{a,b}}.\n");
 }
 
 void tell_manual(const std::string& name) {
-  const auto* const found = std::ranges::find(commands, name, &CommandRule::name);
-  if (found == commands.end()) {
+  const auto* const found = std::ranges::find(subcommands, name, &CommandRule::name);
+  if (found == subcommands.end()) {
     say("man: unknown command {}. Type help to get a list of commands.\n", name);
     return;
   }
@@ -102,7 +102,7 @@ std::vector<std::string> or_here(std::vector<std::string> paths) {
 bool Commands::run(std::span<const std::string> words) {
   while (!words.empty() && words.back().empty()) words = words.first(words.size() - 1);
   if (words.empty()) return true;
-  const auto arguments = Arguments::read(program(mode_), words);
+  const auto arguments = Arguments::read(program_rule(mode_), words);
   if (!arguments) {
     say("{}\n", arguments.error().text);
     return true;

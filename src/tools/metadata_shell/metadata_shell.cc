@@ -18,7 +18,7 @@ constexpr std::array program_arguments = {
     ArgumentRule{"command", "", Takes::several, Need::none,
                  "What to do: ls, cat, find or tree, and paths. Without it the shell waits for commands."},
 };
-constexpr ProgramRule program{
+constexpr ProgramRule program_rule{
     "kafka-metadata-shell", "Look into the metadata that a file of a stopped node holds.", program_arguments, {}};
 
 void run_shell(const metadata::ImageHandle& image) {
@@ -56,8 +56,8 @@ Outcome<void> work(const Arguments& arguments) {
 }  // namespace
 
 int run_metadata_shell(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_misread(program, arguments.error(), failed);
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_misread(program_rule, arguments.error(), failed);
   const Outcome<void> done = work(*arguments);
   if (done) return success;
   complain("Unexpected error: {}\n{}\n", done.error().text, done.error().as_thrown());

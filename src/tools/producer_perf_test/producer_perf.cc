@@ -18,7 +18,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"--bootstrap-server", "", Takes::text, Need::none, "A server of the cluster."},
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to write to."},
     ArgumentRule{"--num-records", "", Takes::long_integer, Need::required, "How many records to write."},
@@ -40,8 +40,8 @@ constexpr std::array rules = {
                  "The first records count for the whole, and not for the steady state (0)."},
     ArgumentRule{"--reporting-interval", "", Takes::long_integer, Need::none, "ms between lines of progress (5000)."},
 };
-constexpr ProgramRule program{
-    "kafka-producer-perf-test", "This tool is used to verify the producer performance.", rules, {}};
+constexpr ProgramRule program_rule{
+    "kafka-producer-perf-test", "This tool is used to verify the producer performance.", option_rules, {}};
 
 constexpr Duration transaction_duration = Duration::from_seconds(3);
 
@@ -62,7 +62,7 @@ std::unexpected<Misread> misread(std::string text) {
   return std::unexpected(Misread{.text = std::move(text), .usage = {}});
 }
 
-std::expected<void, Misread> check(const Arguments& arguments) {
+std::expected<void, Misread> check_options(const Arguments& arguments) {
   const std::int64_t records = *arguments.long_integer("--num-records");
   if (records <= 0) return misread("--num-records should be greater than zero.");
   if (arguments.long_integer("--warmup-records").value_or(0) >= records)
@@ -230,11 +230,12 @@ Outcome<int> run_load(const Arguments& arguments) {
 }  // namespace
 
 int run_producer_perf_test(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
+  const auto arguments = Arguments::read(program_rule, words);
   if (!arguments && words.empty())
-    return tell_misread(program, {.help = true, .text = arguments.error().usage, .usage = {}}, success);
-  if (!arguments) return tell_misread(program, arguments.error(), failed);
-  if (const auto checked = check(*arguments); !checked) return tell_misread(program, checked.error(), failed);
+    return tell_misread(program_rule, {.help = true, .text = arguments.error().usage, .usage = {}}, success);
+  if (!arguments) return tell_misread(program_rule, arguments.error(), failed);
+  if (const auto checked = check_options(*arguments); !checked)
+    return tell_misread(program_rule, checked.error(), failed);
   const Outcome<int> status = run_load(*arguments);
   if (status) return *status;
   complain("Exception in thread \"main\" {}\n", status.error().as_thrown());

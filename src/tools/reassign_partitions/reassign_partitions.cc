@@ -16,7 +16,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text_or_nothing, "host:port", "A server of the cluster, or several of them."},
@@ -44,7 +44,7 @@ constexpr std::array rules = {
                "Refuse to change how many replicas there are."},
 };
 
-constexpr std::string_view purpose = "This tool helps to move topic partitions between replicas.";
+constexpr std::string_view purpose_text = "This tool helps to move topic partitions between replicas.";
 constexpr std::string_view failed_type = "org.apache.kafka.tools.AdminCommandFailedException";
 
 struct Action {
@@ -71,7 +71,7 @@ const std::vector<Action>& actions() {
   return all;
 }
 
-Outcome<void> check(const Options& options) {
+Outcome<void> check_options(const Options& options) {
   const Action* action = nullptr;
   for (const Action& one : actions())
     if (options.has(one.name)) action = &one;
@@ -83,7 +83,7 @@ Outcome<void> check(const Options& options) {
     return misused("Please specify either --bootstrap-server or --bootstrap-controller");
   for (const std::string_view name : action->needs)
     if (!options.has(name)) return misused(fmt::format("Missing required argument \"[{}]\"", name));
-  for (const OptionRule& rule : rules)
+  for (const OptionRule& rule : option_rules)
     if (options.has(rule.name) && rule.name != action->name && !holds(action->needs, rule.name) &&
         !holds(action->may_have, rule.name))
       return misused(fmt::format("Option \"[{}]\" can't be used with action \"[{}]\"", rule.name, action->name));
@@ -400,13 +400,13 @@ Outcome<void> act(const Options& options) {
 }  // namespace
 
 int run_reassign_partitions(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) {
     complain("Exception in thread \"main\" {}\n", options.error().as_thrown());
     return failed;
   }
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const auto checked = check(*options); !checked) return tell_usage(rules, checked.error().text);
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const auto checked = check_options(*options); !checked) return tell_usage(option_rules, checked.error().text);
   const Outcome<void> done = act(*options);
   if (done) return success;
   // Apache's tells what went wrong on stdout.

@@ -18,7 +18,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -47,7 +47,8 @@ constexpr std::array rules = {
     OptionRule{"verbose", Takes::nothing, "", "With --describe: more columns."},
 };
 
-constexpr std::string_view purpose = "This tool lists, describes and deletes share groups, and resets their offsets.";
+constexpr std::string_view purpose_text =
+    "This tool lists, describes and deletes share groups, and resets their offsets.";
 constexpr std::array<std::string_view, 3> states = {"Stable", "Dead", "Empty"};
 constexpr GroupKind share_kind{"Share", states, "is not a share group"};
 
@@ -173,19 +174,20 @@ Outcome<void> run_action(Session& session, const Options& options) {
 }  // namespace
 
 int run_share_groups(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
   const Outcome<void> parsed = options ? check_describe_only(*options) : std::unexpected(options.error());
   if (!parsed) {
     complain("Exception in thread \"main\" {}\n", parsed.error().as_thrown());
     return failed;
   }
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
-  if (const Outcome<void> checked = check_options(*options); !checked) return tell_refusal(rules, checked.error());
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
+  if (const Outcome<void> checked = check_options(*options); !checked)
+    return tell_refusal(option_rules, checked.error());
   const auto session = open_group_session(*options);
   const Outcome<void> done = session ? run_action(**session, *options) : std::unexpected(session.error());
   if (done) return success;
   const Refusal& refusal = done.error();
-  if (refusal.type.empty() || refusal.type == terse_type) return tell_refusal(rules, refusal);
+  if (refusal.type.empty() || refusal.type == terse_type) return tell_refusal(option_rules, refusal);
   say("\nError: Executing share group command failed due to {}\n", refusal.text);
   complain("{}\n", refusal.as_thrown());
   return success;  // as Apache's tool

@@ -18,7 +18,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"application-id", Takes::text, "id", "REQUIRED: the application.id of the application."},
@@ -41,7 +41,7 @@ constexpr std::array rules = {
     OptionRule{"dry-run", Takes::nothing, "", "Show what would be done, and change nothing."},
 };
 
-constexpr std::string_view purpose =
+constexpr std::string_view purpose_text =
     "This tool lets a stopped Kafka Streams application process its input again: it resets the offsets of the input "
     "topics and deletes the internal topics for good. Try --dry-run first. Output topics stay, and you must delete the "
     "local state of every instance yourself.";
@@ -222,14 +222,14 @@ Outcome<int> reset_application(const Options& options) {
 }  // namespace
 
 int run_streams_application_reset(std::span<const std::string> arguments) {
-  const Outcome<Options> options = Options::read(rules, arguments);
-  if (!options) return tell_usage(rules, options.error().text);
+  const Outcome<Options> options = Options::read(option_rules, arguments);
+  if (!options) return tell_usage(option_rules, options.error().text);
   if (options->count({"help", "version", "application-id"}) == 0)
-    return tell_usage(rules, "Missing required option(s) [application-id]");
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+    return tell_usage(option_rules, "Missing required option(s) [application-id]");
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   Outcome<void> checked = check_one_scenario(*options);
   if (checked) checked = exclude(*options, "config-file", {"command-config"});
-  if (!checked) return tell_refusal(rules, checked.error());
+  if (!checked) return tell_refusal(option_rules, checked.error());
   const Outcome<int> status = reset_application(*options);
   if (status) return *status;
   complain("ERROR: {0}\n{0}\n", status.error().as_thrown());

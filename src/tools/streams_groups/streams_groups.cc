@@ -19,7 +19,8 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::string_view purpose = "This tool lists, describes and deletes streams groups, and resets their offsets.";
+constexpr std::string_view purpose_text =
+    "This tool lists, describes and deletes streams groups, and resets their offsets.";
 constexpr std::array<std::string_view, 6> states = {"Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"};
 constexpr GroupKind streams_kind{"Streams", states, "does not exist or is not a streams group"};
 
@@ -205,7 +206,7 @@ int run_streams_groups(std::span<const std::string> arguments) {
     complain("{}\n", parsed.error().text);
     return failed;
   }
-  if (const auto ended = help_or_version(*options, purpose)) return *ended;
+  if (const auto ended = help_or_version(*options, purpose_text)) return *ended;
   if (const auto checked = check_streams_options(*options); !checked)
     return tell_refusal(streams_group_rules(), checked.error());
   const auto session = open_group_session(*options);

@@ -13,7 +13,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
@@ -96,7 +96,7 @@ constexpr std::array<Exclusion, 12> exclusions = {{
 
 }  // namespace
 
-OptionRules topic_rules() { return rules; }
+OptionRules topic_rules() { return option_rules; }
 
 Outcome<void> check_topic_options(const Options& options) {
   if (options.count({"create", "list", "alter", "describe", "delete"}) != 1)

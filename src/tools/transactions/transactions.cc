@@ -51,7 +51,7 @@ constexpr std::array hanging_arguments = {
 };
 constexpr std::array terminate_arguments = {
     ArgumentRule{"--transactionalId", "", Takes::text, Need::required, "Whose transaction."}};
-constexpr std::array commands = {
+constexpr std::array subcommands = {
     CommandRule{"list", "List transactions.", list_arguments},
     CommandRule{"describe", "Describe the transaction of a transactional id.", describe_arguments},
     CommandRule{"describe-producers", "Describe who writes to a partition.", producers_arguments},
@@ -59,9 +59,9 @@ constexpr std::array commands = {
     CommandRule{"find-hanging", "Find transactions that nobody will end.", hanging_arguments},
     CommandRule{"forceTerminateTransaction", "End what a transactional id does now.", terminate_arguments},
 };
-constexpr ProgramRule program{"kafka-transactions.sh",
-                              "Shows what producers do in transactions, and ends transactions that hang.",
-                              program_arguments, commands};
+constexpr ProgramRule program_rule{"kafka-transactions.sh",
+                                   "Shows what producers do in transactions, and ends transactions that hang.",
+                                   program_arguments, subcommands};
 
 constexpr std::int64_t ms_a_minute = 60'000;
 constexpr std::int32_t usual_timeout_minutes = 15;
@@ -212,8 +212,8 @@ int run_transactions(std::span<const std::string> words) {
     say("{}\n", kafka_version);
     return success;
   }
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_misread(program, arguments.error(), failed);
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_misread(program_rule, arguments.error(), failed);
   const Outcome<void> done = work(*arguments);
   if (done) return success;
   if (done.error().type == terse_type) {

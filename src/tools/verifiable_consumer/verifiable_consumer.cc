@@ -17,7 +17,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "A server of the cluster."},
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to read."},
     ArgumentRule{"--group-protocol", "", Takes::text, Need::none, "classic (default) or consumer."},
@@ -35,8 +35,10 @@ constexpr std::array rules = {
     ArgumentRule{"--consumer.config", "", Takes::text, Need::none, "The former name of --command-config."},
     ArgumentRule{"--command-config", "", Takes::text, Need::none, "A file of properties of the consumer."},
 };
-constexpr ProgramRule program{
-    "verifiable-consumer", "Reads a topic as a member of a group and tells what happens as lines of JSON.", rules, {}};
+constexpr ProgramRule program_rule{"verifiable-consumer",
+                                   "Reads a topic as a member of a group and tells what happens as lines of JSON.",
+                                   option_rules,
+                                   {}};
 
 struct Plan {
   client::ConsumerOptions consumer;
@@ -170,7 +172,7 @@ class Reader final : private client::RecordSink {
 }  // namespace
 
 int run_verifiable_consumer(std::span<const std::string> words) {
-  return run_verifiable(program, words, read_plan, [](Session& session, Plan plan) {
+  return run_verifiable(program_rule, words, read_plan, [](Session& session, Plan plan) {
     Reader reader(session, std::move(plan));
     const auto done = session.wait_unless_stopped(reader.run());
     if (!done) reader.tell_stop();

@@ -16,7 +16,7 @@
 namespace highwater::tools {
 namespace {
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to write to."},
     ArgumentRule{"--bootstrap-server", "", Takes::text, Need::one_of, "A server of the cluster."},
     ArgumentRule{"--max-messages", "", Takes::integer, Need::none,
@@ -34,8 +34,10 @@ constexpr std::array rules = {
 };
 constexpr Duration transaction_longest = Duration::from_seconds(1);  // with a transactional.id
 
-constexpr ProgramRule program{
-    "verifiable-producer", "Writes increasing numbers and tells what became of each as a line of JSON.", rules, {}};
+constexpr ProgramRule program_rule{"verifiable-producer",
+                                   "Writes increasing numbers and tells what became of each as a line of JSON.",
+                                   option_rules,
+                                   {}};
 
 struct Plan {
   std::string topic;
@@ -157,7 +159,7 @@ class Writer final : private Outbox::Listener {
 }  // namespace
 
 int run_verifiable_producer(std::span<const std::string> words) {
-  return run_verifiable(program, words, read_plan, [](Session& session, Plan plan) {
+  return run_verifiable(program_rule, words, read_plan, [](Session& session, Plan plan) {
     Writer writer(session, std::move(plan));
     const std::optional<bool> done = session.wait_unless_stopped(writer.run());
     session.wait(writer.finish());

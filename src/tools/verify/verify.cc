@@ -23,17 +23,18 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array rules = {
+constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "Its name."},
     ArgumentRule{"--partition", "-p", Takes::integer, Need::none, "Only this partition."},
     server_rule,
     config_rule,
     output_rule,
 };
-constexpr ProgramRule program{"highwater verify",
-                              "Reads every replica of a topic and compares them. Exits with 1 unless all are equal.",
-                              rules,
-                              {}};
+constexpr ProgramRule program_rule{
+    "highwater verify",
+    "Reads every replica of a topic and compares them. Exits with 1 unless all are equal.",
+    option_rules,
+    {}};
 
 // Compares the replicas of one partition. One that fails is left out from there on, and after the first difference the
 // others are only read, so that every damaged replica is named.
@@ -153,8 +154,8 @@ Outcome<bool> verify_topic(const Arguments& arguments) {
 }  // namespace
 
 int run_verify(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program, words);
-  if (!arguments) return tell_person(program, arguments.error());
+  const auto arguments = Arguments::read(program_rule, words);
+  if (!arguments) return tell_person(program_rule, arguments.error());
   const Outcome<bool> all_equal = verify_topic(*arguments);
   if (!all_equal) return tell_person(all_equal.error());
   const int status = end_well();
