@@ -2,10 +2,11 @@
 """Joins sources into unity files, so that headers and templates which they share are compiled once.
 
 `unity.py OUTPUT SIZE FOLDER...` reads lines `target;source;source...` (absolute paths) and answers in the same form, with unity files
-in OUTPUT in place of the sources that could be joined, at most SIZE to a file. Includes are looked for in the FOLDERs.
+in OUTPUT in place of the sources that could be joined, at most SIZE lines to a file. Includes are looked for in the FOLDERs.
 
-What a source keeps to itself (names in a namespace without a name, aliases, macros) is seen by all that comes after it in the
-same unity file. So a source only joins others when neither it nor a header that it brings along mentions such a name.
+What a source keeps to itself (names in an unnamed namespace, aliases, macros) is visible to all that follows it in the same unity
+file. If a later source or its headers mention such a name, a macro renames it for the length of its own source. That is done only
+where every occurrence in the source must mean a declaration of that source. Otherwise the later source goes to another unity file.
 """
 
 import os
@@ -18,21 +19,21 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "tid
 from source import blank
 
 TYPE = re.compile(r"(?:struct|class|union|enum(?: class| struct)?)\s+(\w+)")
-ALIAS = re.compile(r"using\s+(?:[\w:]+::)?(\w+)\s*[=;]")
+ALIAS = re.compile(r"using\s+(?:enum |namespace )?(?:[\w:]+::)?(\w+)\s*[=;]")
 MACRO = re.compile(r"#\s*define\s+(\w+)")
 MENTION = re.compile(r"(?<![\w.])(?<!::)(?<!->)[A-Za-z_]\w*")
-
-
-@dataclass
-class Sourced:
-    path: str
-    headers: set[str]  # of ours, those that they include too
-    private: dict[str, str]  # name: scope and text of an alias, of which an equal second one does no harm, else empty
-    mentioned: set[str]
+CALL = re.compile(MENTION.pattern + r"(?=\s*[(<])")
+QUALIFIED = re.compile(r"(?:\.|->|::)\s*~?([A-Za-z_]\w*)")
+INCLUDE = re.compile(r'(?m)^\s*#\s*include\s+(["<][^">]+[">]).*')
+DECLARED_TYPE = re.compile(r"(?m)^\s*(?:struct|class|union|enum(?: class| struct)?|using)\s+(\w+)\b(?!::)")
+FUNCTION, TYPE_NAME, OTHER = "function", "type", "other"
 
 
 def private_names(code: str) -> dict[str, str]:
-    """Names that only this file may use. Reads clang-format's layout: what a namespace declares begins in column 0."""
+    """Names that only this file may use, each with its kind, or the text and scope of its alias.
+
+    Reads clang-format's layout: what a namespace declares begins in column 0.
+    """
     names: dict[str, str] = {}
     unnamed = False
     for line in code.split("\n"):
@@ -41,29 +42,54 @@ def private_names(code: str) -> dict[str, str]:
         elif re.fullmatch(r"\}\s+", line):  # `}  // namespace`, its comment blanked
             unnamed = False
         elif found := MACRO.match(line):
-            names[found[1]] = ""
+            names[found[1]] = OTHER
         elif found := ALIAS.match(line):
-            names[found[1]] = f"{unnamed} {line.strip()}"
-        elif (unnamed or line.startswith("static ")) and re.match(r"\w", line) and not line.startswith("template"):
-            head = re.split(r"[({=;\[]", line, maxsplit=1)[0].rstrip()
-            if found := TYPE.match(line) or re.search(r"(\w+)$", head):
-                names[found[1]] = ""
+            names[found[1]] = f"{line.strip()} {unnamed}" if "=" in line else line.strip()
+        elif (unnamed or line.startswith("static ")) and re.match(r"\w", line) and not line.startswith(("template", "static_assert")):
+            head, *rest = re.split(r"([({=;\[])", line, maxsplit=1)
+            if found := TYPE.match(line):
+                names[found[1]] = TYPE_NAME
+            elif found := re.search(r"(?<![\w:~])(\w+)$", head.rstrip()):  # not the definition of a member
+                is_function = rest[:1] == ["("] and not line.rstrip().endswith(";")  # else it may be a variable
+                names[found[1]] = names.get(found[1], FUNCTION) if is_function else OTHER
     return names
+
+
+def is_import(kind: str) -> bool:
+    """A using-declaration or using-directive, which declares no name of its own."""
+    return kind.startswith("using") and "=" not in kind
 
 
 @dataclass
 class Scan:
     """What one file's own text says."""
 
-    includes: list[str]
+    lines: int
+    includes: list[str]  # with their quotes or angle brackets
+    has_other_directives: bool
     private: dict[str, str]
-    mentioned: set[str]
+    mentioned: set[str]  # without a qualifier
+    called: set[str]  # of those, the ones that are called or declared as functions
+    qualified: set[str]  # after `.`, `->` or `::`
+    types: set[str]  # that it declares, in any scope
+
+    def may_declare(self, name: str, kind: str) -> bool:
+        return name in {FUNCTION: self.called, OTHER: self.mentioned}.get(kind, self.types)
 
 
 def scan(text: str) -> Scan:
-    code = blank(text)
-    mentioned = set(MENTION.findall(re.sub(r"(?m)^\s*#\s*include.*", "", code)))
-    return Scan(re.findall(r'(?m)^\s*#\s*include\s+"([^"]+)"', text), private_names(code), mentioned)
+    code = re.sub(r"(?m)^\s*#\s*include.*", "", blank(text))
+    return Scan(text.count("\n"), INCLUDE.findall(text), re.search(r"(?m)^\s*#", code) is not None, private_names(code),
+                set(MENTION.findall(code)), set(CALL.findall(code)), set(QUALIFIED.findall(code)), set(DECLARED_TYPE.findall(code)))
+
+
+@dataclass
+class Source:
+    path: str
+    scan: Scan
+    includes: list[str]  # ours by their absolute path
+    headers: set[str]  # of ours, direct or not
+    fixed: dict[str, str]  # the private names that a macro cannot rename
 
 
 class Reader:
@@ -76,8 +102,18 @@ class Reader:
         self.by_path: dict[str, Scan] = {}
         self.reached: dict[str, set[str]] = {}
 
-    def source(self, path: str) -> Sourced:
-        return Sourced(path, self.headers(path), self.scan(path).private, self.mentioned(path))
+    def source(self, path: str) -> Source:
+        own, headers = self.scan(path), self.headers(path)
+        scans = [self.scan(header) for header in headers]
+
+        def is_fixed(name: str, kind: str) -> bool:
+            # Other directives may depend on the position of the includes, which move in front of the macros.
+            if own.has_other_directives or name in own.qualified or name == "operator" or is_import(kind):
+                return True
+            return any(header.may_declare(name, kind) for header in scans)
+
+        includes = [self.find(path, included) or included for included in own.includes]
+        return Source(path, own, includes, headers, {name: kind for name, kind in own.private.items() if is_fixed(name, kind)})
 
     def scan(self, path: str) -> Scan:
         if path not in self.by_path:
@@ -86,40 +122,69 @@ class Reader:
             self.by_path[path] = self.by_text[text] = self.cached.get(text) or scan(text)
         return self.by_path[path]
 
-    def mentioned(self, path: str) -> set[str]:
-        return self.scan(path).mentioned
+    def find(self, path: str, included: str) -> str | None:
+        """The file of ours that an include in `path` means."""
+        candidates = (os.path.normpath(os.path.join(folder, included[1:-1])) for folder in [os.path.dirname(path), *self.folders])
+        return next(filter(os.path.isfile, candidates), None)
 
     def headers(self, path: str) -> set[str]:
         if path not in self.reached:
             self.reached[path] = set()  # ends a circle
-            found: set[str] = set()
-            for included in self.scan(path).includes:
-                for folder in [os.path.dirname(path), *self.folders]:
-                    header = os.path.normpath(os.path.join(folder, included))
-                    if os.path.exists(header):
-                        found |= {header} | self.headers(header)
-                        break
-            self.reached[path] = found
+            direct = {header for included in self.scan(path).includes if (header := self.find(path, included))}
+            self.reached[path] = direct.union(*map(self.headers, direct))
         return self.reached[path]
 
-    def may_follow(self, later: Sourced, earlier: Sourced) -> bool:
-        for name, declared in earlier.private.items():
-            if name in later.mentioned and not (declared and later.private.get(name) == declared):
+    def may_follow(self, later: Source, earlier: Source) -> bool:
+        headers = [self.scan(header) for header in later.headers - earlier.headers]
+        for name, kind in earlier.fixed.items():
+            if is_import(kind):  # it names the same thing everywhere, unless the later file declares its own
+                in_source = later.fixed.get(name, kind) != kind
+                in_header = any(name in header.types for header in headers)
+            else:
+                is_renamed = name in later.scan.private and name not in later.fixed
+                is_equal_alias = kind.startswith("using") and later.fixed.get(name) == kind
+                in_source = name in later.scan.mentioned and not is_renamed and not is_equal_alias
+                in_header = any(name in header.mentioned for header in headers)
+            if in_source or in_header:
                 return False
-        return all(self.mentioned(header).isdisjoint(earlier.private) for header in later.headers - earlier.headers)
+        return True
 
 
-def join(reader: Reader, paths: list[str], size: int) -> list[list[str]]:
+def position_in(reader: Reader, group: list[Source], source: Source) -> int | None:
+    """The last place at which the source can join the group."""
+    place = next((index for index, member in enumerate(group) if not reader.may_follow(source, member)), len(group))
+    return place if all(reader.may_follow(member, source) for member in group[place:]) else None
+
+
+def join(reader: Reader, paths: list[str], size: int) -> list[list[Source]]:
     """First fit, in the order given: a source that changes seldom moves others."""
-    groups: list[list[Sourced]] = []
+    groups: list[list[Source]] = []
     for source in map(reader.source, paths):
         for group in groups:
-            if len(group) < size and all(reader.may_follow(source, member) for member in group):
-                group.append(source)
+            fits = sum(member.scan.lines for member in [*group, source]) <= size
+            if fits and (place := position_in(reader, group, source)) is not None:
+                group.insert(place, source)
                 break
         else:
             groups.append([source])
-    return [[member.path for member in group] for group in groups]
+    return groups
+
+
+def unity_text(reader: Reader, group: list[Source], folder: str) -> str:
+    def include(name: str) -> str:
+        return f'#include "{os.path.relpath(name, folder)}"' if os.path.isabs(name) else f"#include {name}"
+
+    lines: list[str] = []
+    for number, source in enumerate(group):
+        others = [member for member in group if member is not source]
+        files = {member.path for member in others}.union(*(member.headers for member in others)) - source.headers
+        renamed = sorted(name for name in source.scan.private.keys() - source.fixed.keys()
+                         if any(name in reader.scan(file).mentioned for file in files))
+        if renamed:
+            lines += map(include, source.includes)
+        lines += (f"#define {name} {name}{'In' if name[0].isupper() else '_in_'}{number}" for name in renamed)
+        lines += [include(source.path), *(f"#undef {name}" for name in renamed)]
+    return "".join(f"{line}\n" for line in lines)
 
 
 def write(path: str, text: str) -> None:
@@ -155,10 +220,10 @@ def main() -> None:
         answer = [target]
         for number, group in enumerate(join(reader, sorted(paths), size)):
             if len(group) == 1:
-                answer.append(group[0])
+                answer.append(group[0].path)
                 continue
             unity = os.path.join(output, f"{target}_{number}.cc")
-            write(unity, "".join(f'#include "{os.path.relpath(path, output)}"\n' for path in group))
+            write(unity, unity_text(reader, group, output))
             answer.append(unity)
         print(";".join(answer))
     with open(cache, "wb") as file:

@@ -12,8 +12,9 @@ highwater_room(foundation/compress DEPS foundation/base
 highwater_schemas()
 highwater_room(protocol/api DEPS foundation/base GENERATED ${SCHEMA_API_SOURCES})
 add_dependencies(protocol_api generated)
-highwater_room(protocol/messages DEPS foundation/base foundation/wire GENERATED ${SCHEMA_MESSAGE_SOURCES})
+highwater_room(protocol/messages DEPS foundation/base foundation/wire GENERATED ${SCHEMA_MESSAGE_SOURCES} HOT "hot_messages_.*")
 add_dependencies(protocol_messages generated)
+add_dependencies(protocol_messages_cold generated)
 highwater_room(protocol/records DEPS foundation/base foundation/crypto foundation/compress protocol/api
   LIBRARIES PkgConfig::ZLIB PkgConfig::XXHASH)
 highwater_room(machines/configs DEPS foundation/base)
@@ -92,6 +93,8 @@ highwater_room(server/network DEPS auth/server foundation/metrics foundation/bas
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
   machines/metadata machines/controller machines/liveness machines/txn io engine/replica_manager engine/membership engine/coordination engine/share server/network
+  foundation/regex
+  HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
 highwater_room(node/config DEPS foundation/base machines/configs)
@@ -136,6 +139,12 @@ highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages pr
 highwater_room(tools/verify DEPS protocol/messages protocol/records machines/log link tools/cli)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
+
+set(record_tools console_consumer console_producer console_share_consumer consumer_perf_test dump_log e2e_latency producer_perf_test)
+list(TRANSFORM record_tools PREPEND tools/)
+list(REMOVE_ITEM tool_rooms ${record_tools} tools/topics)
+highwater_compile_together(tools_records ${record_tools})
+highwater_compile_together(tools_admin ${tool_rooms})
 
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 set(version_source ${CMAKE_BINARY_DIR}/generated/version.cc)

@@ -6,8 +6,9 @@ set(HIGHWATER_UNOPTIMIZED "" CACHE STRING "regular expression of the targets to 
 
 # Regular expressions of target names.
 set(highwater_cold_targets
-  "^tools" "^highwater$" "^node_(config|format|init|process|scripts|launcher|daemon)$" "^auth_" "^machines_sasl$"
-  "^client_(admin|health|balance)$" "^engine_(membership|quorum|auto_balance|liveness)$" "^sim_(checked|world)$"
+  "^tools" "^highwater$" "^node_(config|format|init|process|scripts|launcher|daemon)$" "^auth_" "_cold$"
+  "^machines_(sasl|auto_balance)$" "^client_(admin|health|balance)$" "^sim_(checked|world)$"
+  "^engine_(membership|quorum|auto_balance|liveness|log_dirs|repair|controller|in_sync)$"
   "^services_(main|cli|console)$" "^services_registry_(cli|compatibility)$" "^services_connect_(cli|config|cluster|rest)$"
   "^services_sql_(syntax|catalog|plan|engine|testing|shell)$")
 # Tests run against the optimized product code. Optimizing them would cost far more than it saves when they run.
@@ -15,10 +16,14 @@ set(highwater_test_targets "_test$" "(^|_)test_" "_fuzz$" "^fuzz_" "^doctest_mai
   "^(admin|consumer|share|login|streams|topic_log)_api$")
 # Exceptions to both lists: a test of the optimizer, and the tools that move records.
 set(highwater_optimized_targets "^toolchain_test$"
-  "^tools_(cli|traffic|stored|verify|dump_log|console_(producer|consumer)|(consumer|producer)_perf_test|e2e_latency)$")
+  "^tools_(cli|traffic|stored|verify|records|dump_log|console_(producer|consumer)|(consumer|producer)_perf_test|e2e_latency)$")
+# These neither throw nor catch, and run where an exception ends the process. Without the cleanup paths, they compile an eighth faster.
+set(highwater_no_exception_targets
+  "^(protocol_messages|machines_|engine_|server_|tools|sim_(checked|world)$)" "^(node|link|client)$"
+  "^client_(cluster|producer|consumer|share|admin|health|balance)$")
 
 function(highwater_optimization_flags result target)
-  foreach(class optimized test cold)
+  foreach(class optimized test cold no_exception)
     list(JOIN highwater_${class}_targets "|" ${class})
   endforeach()
   set(flags "")
@@ -30,6 +35,9 @@ function(highwater_optimization_flags result target)
   elseif(target MATCHES "${cold}")
     set(flags ${HIGHWATER_COLD_LEVEL})
   endif()
+  if(target MATCHES "${no_exception}" AND NOT target MATCHES "${test}")
+    list(APPEND flags -fno-exceptions)
+  endif()
   set(${result} ${flags} PARENT_SCOPE)
 endfunction()
 
@@ -37,7 +45,7 @@ function(highwater_set_optimization folder)
   get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
   foreach(target ${targets})
     get_target_property(type ${target} TYPE)
-    if(type MATCHES "^(STATIC_LIBRARY|EXECUTABLE)$")
+    if(type MATCHES "^(STATIC_LIBRARY|OBJECT_LIBRARY|EXECUTABLE)$")
       highwater_optimization_flags(flags ${target})
       target_compile_options(${target} PRIVATE ${flags})
     endif()

@@ -3,9 +3,10 @@
 #   DEPS       rooms that it may see (the floors are checked apart, by build_support/tidy)
 #   LIBRARIES  libraries from Debian
 #   GENERATED  sources made at build time
+#   HOT        regular expression of the sources that run per record or batch; the others become the target NAME_cold
 
 function(highwater_room path)
-  cmake_parse_arguments(ROOM "" "" "DEPS;LIBRARIES;GENERATED;TEST_DEPS" ${ARGN})
+  cmake_parse_arguments(ROOM "" "HOT" "DEPS;LIBRARIES;GENERATED;TEST_DEPS" ${ARGN})
   string(REPLACE "/" "_" name ${path})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${path}/*.cc)
   set(tests ${sources})
@@ -23,6 +24,16 @@ function(highwater_room path)
   endif()
   target_include_directories(${name} ${scope} ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated)
   target_link_libraries(${name} ${scope} ${deps} ${ROOM_LIBRARIES} PkgConfig::FMT)
+
+  if(ROOM_HOT)
+    set(hot ${sources} ${ROOM_GENERATED})
+    set(cold ${hot})
+    list(FILTER hot INCLUDE REGEX "/(${ROOM_HOT})\\.cc$")
+    list(REMOVE_ITEM cold ${hot})
+    add_library(${name}_cold OBJECT ${cold})
+    target_link_libraries(${name}_cold PRIVATE ${deps} ${ROOM_LIBRARIES} PkgConfig::FMT)
+    set_property(TARGET ${name} PROPERTY SOURCES ${hot} $<TARGET_OBJECTS:${name}_cold>)
+  endif()
 
   # The link test: all of the room, the rooms it names and an empty main. A hidden call upwards does not link.
   if(sources OR ROOM_GENERATED)

@@ -1,23 +1,49 @@
 # In trees that are built as a whole, several sources are compiled as one (build_support/unity.py says which may be): the
-# headers that they share are parsed once. The preset `dev` goes without, for one edit after the other.
-set(HIGHWATER_UNITY 0 CACHE STRING "how many sources at most are compiled as one; 0 for none")
+# headers and templates that they share are compiled once. The preset `dev` goes without, for one edit after the other.
+option(HIGHWATER_UNITY "compile several sources as one" OFF)
+set(highwater_unity_lines_max 4000)
+set(highwater_built_source "^${CMAKE_BINARY_DIR}/|^\\$<TARGET_OBJECTS")
 
-if(HIGHWATER_UNITY GREATER 0)
+if(HIGHWATER_UNITY)
   # A source that came in through a unity file is named as ever, `src/...`.
   foreach(folder ${CMAKE_BINARY_DIR}/unity unity)
     add_compile_options(-ffile-prefix-map=${folder}/../../../=)
   endforeach()
 endif()
 
+# highwater_compile_together(NAME MODULE...): moves the sources of small modules into one library, so that they can share unity
+# files. Each module remains as a target that links it. Their link tests then cover the group; the preset `dev` has each.
+function(highwater_compile_together name)
+  list(TRANSFORM ARGN REPLACE "/" "_" OUTPUT_VARIABLE members)
+  if(HIGHWATER_UNOPTIMIZED)
+    list(FILTER members EXCLUDE REGEX "${HIGHWATER_UNOPTIMIZED}")
+  endif()
+  if(NOT HIGHWATER_UNITY OR NOT members)
+    return()
+  endif()
+  add_library(${name} STATIC)
+  foreach(member ${members})
+    get_target_property(sources ${member} SOURCES)
+    get_target_property(libraries ${member} LINK_LIBRARIES)
+    list(REMOVE_ITEM libraries ${members})
+    target_sources(${name} PRIVATE ${sources})
+    target_link_libraries(${name} PUBLIC ${libraries})
+    set_target_properties(${member} PROPERTIES SOURCES ${CMAKE_SOURCE_DIR}/build_support/cmake/empty.cc
+      DISABLE_PRECOMPILE_HEADERS ON EXPORT_COMPILE_COMMANDS OFF)
+    target_link_libraries(${member} PUBLIC ${name})
+    set_property(TARGET ${member}_link PROPERTY LINK_LIBRARY_OVERRIDE_${name} WHOLE_ARCHIVE)
+  endforeach()
+endfunction()
+
 function(highwater_sources_by_target result folder)
   set(lines "")
   get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
   foreach(target ${targets})
     get_target_property(type ${target} TYPE)
-    if(type MATCHES "^(STATIC_LIBRARY|EXECUTABLE)$" AND NOT (HIGHWATER_UNOPTIMIZED AND target MATCHES "${HIGHWATER_UNOPTIMIZED}"))
+    if(type MATCHES "^(STATIC_LIBRARY|OBJECT_LIBRARY|EXECUTABLE)$" AND NOT (HIGHWATER_UNOPTIMIZED AND target MATCHES "${HIGHWATER_UNOPTIMIZED}"))
       get_target_property(sources ${target} SOURCES)
+      list(FILTER sources EXCLUDE REGEX "${highwater_built_source}")
       list(TRANSFORM sources PREPEND ${folder}/ REGEX "^[^/]")
-      list(FILTER sources EXCLUDE REGEX "^${CMAKE_BINARY_DIR}/")
       list(LENGTH sources count)
       if(count GREATER 1)
         string(APPEND lines "${target};${sources}\n")
@@ -33,22 +59,22 @@ function(highwater_sources_by_target result folder)
 endfunction()
 
 function(highwater_use_unity)
-  if(HIGHWATER_UNITY EQUAL 0)
+  if(NOT HIGHWATER_UNITY)
     return()
   endif()
   set(folder ${CMAKE_BINARY_DIR}/unity)
   highwater_sources_by_target(lines ${CMAKE_SOURCE_DIR})
   file(WRITE ${folder}/sources.txt "${lines}")
   set(script ${CMAKE_SOURCE_DIR}/build_support/unity.py)
-  execute_process(COMMAND ${Python3_EXECUTABLE} -B ${script} ${folder} ${HIGHWATER_UNITY}
-      ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR}/sim ${CMAKE_SOURCE_DIR}
+  execute_process(COMMAND ${Python3_EXECUTABLE} -B ${script} ${folder} ${highwater_unity_lines_max}
+      ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR}/sim ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}
     INPUT_FILE ${folder}/sources.txt OUTPUT_VARIABLE joined COMMAND_ERROR_IS_FATAL ANY)
   string(REPLACE ";" "\\;" joined "${joined}")
   string(REGEX MATCHALL "[^\n]+" joined "${joined}")
   foreach(line ${joined})
     list(POP_FRONT line target)
     get_target_property(sources ${target} SOURCES)
-    list(FILTER sources INCLUDE REGEX "^${CMAKE_BINARY_DIR}/")
+    list(FILTER sources INCLUDE REGEX "${highwater_built_source}")
     set_property(TARGET ${target} PROPERTY SOURCES ${line} ${sources})
   endforeach()
   # An edited source may no longer get along with the others of its unity file.

@@ -42,8 +42,8 @@ def outputs(messages: list[Message]) -> dict[str, str]:
     for message in messages:
         files[f"protocol/messages/{message.snake}.h"] = cpp_files.header(message)
     files["protocol/messages/fwd.h"] = cpp_files.forward_header(messages)
-    for index, group in enumerate(cpp_files.groups(messages)):
-        files[f"protocol/messages/{cpp_files.source_name(index)}"] = cpp_files.source(group)
+    for name, text in cpp_files.sources(messages).items():
+        files[f"protocol/messages/{name}"] = text
     files["protocol/api/api_key.h"] = cpp_api.key_header(messages)
     files["protocol/api/api_table.cc"] = cpp_api.table_source(messages)
     for index, group in enumerate(cpp_files.groups(messages)):

@@ -88,7 +88,7 @@ class Compiler(unittest.TestCase):
         self.write(GOOD.replace("listeners broker", "listeners broker controller"))
         self.compile()
         self.assertIn("void own(PingRequest& value);", header.read_text(encoding="utf-8"))
-        source = (self.output / "protocol/messages/messages_00.cc").read_text(encoding="utf-8")
+        source = (self.output / "protocol/messages/cold_messages_00.cc").read_text(encoding="utf-8")
         self.assertIn("if (value.name) value.name = value.name->owned();", source)
 
     def test_a_file_holds_the_message_of_its_name(self):

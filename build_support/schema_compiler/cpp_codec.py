@@ -158,15 +158,14 @@ class Codec:
             out.add(f"const std::size_t count = {reader}.count({form}, {element});")
             amount = "count"
         out.add(f"auto& list = {target};")
-        if target == name:
-            out.add("list.clear();")
-        out.add(f"list.reserve({amount});")
+        # Growing by emplace_back would instantiate a reallocation for every type of element.
+        out.add(f"list = std::remove_reference_t<decltype(list)>({amount});")
         loop = f"for (std::size_t i = 0; i < {amount} && {reader}.ok(); ++i) "
         if field.struct is not None:
-            out.add(f"{loop}read({reader}, version, list.emplace_back());")
+            out.add(f"{loop}read({reader}, version, list[i]);")
         else:
             argument = form if field.type in cpp.VARIABLES else ""
-            out.add(f"{loop}list.push_back({reader}.{cpp.call(field.type)}({argument}));")
+            out.add(f"{loop}list[i] = {reader}.{cpp.call(field.type)}({argument});")
         if need == "nullable":
             out.close("} else {")
             out.depth += 1

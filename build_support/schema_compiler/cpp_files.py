@@ -1,13 +1,19 @@
-"""Puts structs and codecs into files: one header per message, sources in groups of about eight messages."""
+"""Puts structs and codecs into files: one header per message, and sources for groups of messages."""
 
 from __future__ import annotations
+
+import re
 
 import cpp_own
 import cpp_types as cpp
 from cpp_codec import Codec, Lines
 from model import OPEN_END, Message, Struct
 
-GROUP = 8
+GROUP = 32
+# Messages that are coded per batch, commit, transaction or partition. The build optimizes them for speed and the others for size.
+HOT = re.compile(r"(Produce|Fetch|ListOffsets|Metadata|Heartbeat|(Txn)?OffsetCommit|Add\w+ToTxn|EndTxn|WriteTxnMarkers|AlterPartition"
+                 r"|Share(Fetch|Acknowledge)|WriteShareGroupState)(Request|Response)"
+                 r"|(Request|Response)Header|Partition(Change)?Record|(OffsetCommit|TransactionLog|ShareUpdate)(Key|Value)")
 NOTICE = "// Made by build_support/schema_compiler from schemas/{family}/{source}. Change the schema, not this file."
 
 
@@ -15,8 +21,11 @@ def groups(messages: list[Message]) -> list[list[Message]]:
     return [messages[i : i + GROUP] for i in range(0, len(messages), GROUP)]
 
 
-def source_name(index: int) -> str:
-    return f"messages_{index:02}.cc"
+def sources(messages: list[Message]) -> dict[str, str]:
+    hot = [message for message in messages if HOT.fullmatch(message.name)]
+    cold = [message for message in messages if not HOT.fullmatch(message.name)]
+    return {f"{kind}_messages_{index:02}.cc": source(group)
+            for kind, part in (("hot", hot), ("cold", cold)) for index, group in enumerate(groups(part))}
 
 
 def header(message: Message) -> str:

@@ -35,7 +35,7 @@ def is_linted(path: Path) -> bool:
 def sources_of(unit: Path) -> list[Path]:
     if unit.parent.name != "unity":
         return [unit.resolve()]
-    return [(unit.parent / name).resolve() for name in re.findall(r'#include "(.*)"', unit.read_text())]
+    return [(unit.parent / name).resolve() for name in re.findall(r'#include "(.*\.cc)"', unit.read_text())]
 
 
 def parser_flags(command: str) -> list[str]:
