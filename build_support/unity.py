@@ -20,6 +20,7 @@ from source import blank
 
 TYPE = re.compile(r"(?:struct|class|union|enum(?: class| struct)?)\s+(\w+)")
 ALIAS = re.compile(r"using\s+(?:enum |namespace )?(?:[\w:]+::)?(\w+)\s*[=;]")
+DECLARES_NOTHING = re.compile(r"template\b|static_assert\b|[A-Z_]+\(")  # the last is a macro call, such as TEST_CASE
 MACRO = re.compile(r"#\s*define\s+(\w+)")
 MENTION = re.compile(r"(?<![\w.])(?<!::)(?<!->)[A-Za-z_]\w*")
 CALL = re.compile(MENTION.pattern + r"(?=\s*[(<])")
@@ -45,7 +46,7 @@ def private_names(code: str) -> dict[str, str]:
             names[found[1]] = OTHER
         elif found := ALIAS.match(line):
             names[found[1]] = f"{line.strip()} {unnamed}" if "=" in line else line.strip()
-        elif (unnamed or line.startswith("static ")) and re.match(r"\w", line) and not line.startswith(("template", "static_assert")):
+        elif (unnamed or line.startswith("static ")) and re.match(r"\w", line) and not DECLARES_NOTHING.match(line):
             head, *rest = re.split(r"([({=;\[])", line, maxsplit=1)
             if found := TYPE.match(line):
                 names[found[1]] = TYPE_NAME

@@ -42,6 +42,10 @@ class Meeting(unittest.TestCase):
     def test_sources_without_a_common_name_meet(self) -> None:
         self.assertEqual(["01"], self.groups(PRIVATE.format("int one() {\n  return 1;\n}"), PRIVATE.format("int two() {\n  return 2;\n}")))
 
+    def test_a_macro_call_or_the_definition_of_a_member_declares_no_name(self) -> None:
+        text = PRIVATE.format('TEST_CASE("x") {\n}\n\nint Own::member() {\n  return 1;\n}')
+        self.assertEqual({}, unity.scan(text).private)
+
     def test_a_group_has_a_maximum_of_lines(self) -> None:
         self.assertEqual(["01", "2"], self.groups("int a;\n", "int b;\n", "int c;\n", size=2))
 
