@@ -89,7 +89,8 @@ void RaftFollower::warn_if_unrepaired() {
   unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_interval;
   log_.error(
       "{} was damaged and lacks the offsets from {} {}, and no leader is there to copy them from. Start the other "
-      "controllers. If none has a sound log, see \"Accepting a loss\" in docs/formats/metadata-log.md",
+      "controllers. If none has a sound log, stop all nodes and see what is left with: highwater accept-loss --dry-run "
+      "-c CONFIG __cluster_metadata-0",
       metadata_log_.directory(), metadata_log_.next_offset(),
       *lost == raft::unknown_log_end ? std::string("on") : fmt::format("to {}", lost->offset - 1));
 }

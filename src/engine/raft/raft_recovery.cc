@@ -140,8 +140,8 @@ io::Task<Result<void>> RaftRecovery::set_aside(Failure why) {
   }
   if (!has_peers())
     co_return failure(
-        fmt::format("{}. This node is the only voter: restore {} from a copy, or see \"Accepting a loss\" in "
-                    "docs/formats/metadata-log.md",
+        fmt::format("{}. This node is the only voter: restore {} from a copy, or give up the rest with: highwater "
+                    "accept-loss -c CONFIG __cluster_metadata-0",
                     why.text, metadata_log_.directory()));
   if (options_.is_controller) {
     const raft::LogEnd lost = is_checkpoint_current() ? voter_.log_end : raft::unknown_log_end;

@@ -17,6 +17,7 @@
 #include "io/linux/linux_reactor.h"
 #include "node/config/load.h"
 #include "node/directory_locks.h"
+#include "node/format/accept_metadata_loss.h"
 
 namespace highwater::node {
 namespace {
@@ -38,14 +39,12 @@ class AcceptLoss {
   AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots)
       : reactor_(reactor), files_(reactor.files()), arguments_(arguments), roots_(std::move(roots)) {}
 
-  io::Task<void> run() {
+  io::Task<Result<void>> run() {
     Result<void> done = co_await find_logs();
     for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
     if (done.has_value() && logs_.empty()) fmt::print("No log is marked as suspect; nothing was changed.\n");
-    outcome = std::move(done);
+    co_return done;
   }
-
-  std::optional<Result<void>> outcome;
 
  private:
   // Changes nothing unless all named logs are found.
@@ -152,6 +151,10 @@ class AcceptLoss {
   std::vector<Log> logs_;
 };
 
+io::Task<void> run_into(io::Task<Result<void>> command, std::optional<Result<void>>& outcome) {
+  outcome = co_await std::move(command);
+}
+
 ExitStatus refuse_with(std::string_view sentence) {
   fmt::print(stderr, "{}\n", sentence);
   return ExitStatus::error;
@@ -162,16 +165,25 @@ ExitStatus refuse_with(std::string_view sentence) {
 ExitStatus run_accept_loss(const AcceptLossArguments& arguments) {
   if (arguments.partitions.empty() && !arguments.all)
     return refuse_with("highwater accept-loss needs a partition, such as orders-0, or --all");
+  const bool is_metadata =
+      std::ranges::find(arguments.partitions, metadata_partition_name) != arguments.partitions.end();
+  if (is_metadata && (arguments.all || arguments.partitions.size() > 1))
+    return refuse_with(
+        fmt::format("Accept the loss of {} alone, before that of any partition", metadata_partition_name));
+  if (!is_metadata && (arguments.is_dry_run || arguments.other_copy.has_value()))
+    return refuse_with(fmt::format("--dry-run and --from apply only to {}", metadata_partition_name));
   const auto loaded = load_config({{}, arguments.config, {}});
   if (!loaded) return refuse_with(loaded.error().text);
   auto reactor = io::make_linux_reactor({});
   if (!reactor) return refuse_with(reactor.error().text);
   AcceptLoss command(**reactor, arguments, loaded->settings.log_dirs);
+  std::optional<Result<void>> outcome;
   io::TaskGroup tasks((*reactor)->ready());
-  tasks.spawn(command.run());
-  (*reactor)->run_until([&command] { return command.outcome.has_value(); }, time_max);
-  if (!command.outcome) return refuse_with("reading the logs took longer than a week");
-  return *command.outcome ? ExitStatus::clean : refuse_with(command.outcome->error().text);
+  tasks.spawn(
+      run_into(is_metadata ? accept_metadata_loss(**reactor, loaded->settings, arguments) : command.run(), outcome));
+  (*reactor)->run_until([&outcome] { return outcome.has_value(); }, time_max);
+  if (!outcome) return refuse_with("reading the logs took longer than a week");
+  return *outcome ? ExitStatus::clean : refuse_with(outcome->error().text);
 }
 
 }  // namespace highwater::node

@@ -1,17 +1,24 @@
-// `highwater accept-loss`: gives up the records that logs of a stopped broker have lost, so that they can lead again.
+// `highwater accept-loss`: gives up the records that logs of a stopped node have lost, so that they can lead again.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/exit_status.h"
 
 namespace highwater::node {
 
+inline constexpr std::string_view metadata_partition_name = "__cluster_metadata-0";
+
 struct AcceptLossArguments {
   std::string config;
   std::vector<std::string> partitions;  // as TOPIC-PARTITION
   bool all = false;                     // also every log that is marked as suspect
+  // Only for the metadata log.
+  bool is_dry_run = false;
+  std::optional<std::string> other_copy;
 };
 
 ExitStatus run_accept_loss(const AcceptLossArguments& arguments);
