@@ -1,13 +1,15 @@
 """ACLs from outside: the matrix of all APIs, the ACL APIs, revocation, the audit log, and the start of a node."""
 
 import os
+import signal
 import subprocess
 import unittest
 
 from harness import BINARY, NodeTest, run
 
 from access_control import (ANY_ACL, CREATE_ACLS, DELETE_ACLS, DENY, DESCRIBE_ACLS, PREFIXED, SETTINGS, STANDARD_AUTHORIZER, Kind, Op, Right,
-                            acl_count, create_acls, errors, fetch_request, fetched, fields, lock_down, produce_request, succeed, topics_request)
+                            acl_count, create_acls, errors, fetch_request, fetched, fields, lock_down, on_cluster, produce_request, succeed,
+                            topics_request)
 from access_matrix import CLUSTER_SETTINGS, Matrix
 from clusters import CONTROLLER, Cluster
 from group_client import Speaker, apis
@@ -86,6 +88,21 @@ class Authorization(NodeTest):
         succeed(self.admin, 0, 9, produce_request("orders", record_batch([b"second"])))
         for response in (self.client.receive(1, 12), self.client.call(1, 12, session | {"SessionEpoch": 2})):
             self.assertEqual((errors(response), fetched(response)), ({29}, b""))
+
+    def test_a_log_that_was_refused_at_the_start_serves_only_cluster_action(self):
+        self.secure()
+        succeed(self.admin, 0, 9, produce_request("orders", record_batch([b"second"])))
+        create_acls(self.admin, [READ.acl(CLIENT)])
+        self.node.stop(signal.SIGTERM)
+        segment = os.path.join(self.data, "orders-0", f"{0:020}.log")
+        os.truncate(segment, os.path.getsize(segment) - 1)
+        self.start(CLUSTER_SETTINGS)
+        self.node.wait_for("orders-0 is suspect")
+        as_repairer = fetch_request("orders") | {"ReplicaId": -2}
+        response = self.client.call(1, 12, as_repairer)
+        self.assertEqual((errors(response), fetched(response)), ({56}, b""))
+        create_acls(self.admin, [on_cluster(Op.CLUSTER_ACTION).acl(CLIENT)])
+        self.assertIn(b"first", fetched(self.client.call(1, 12, as_repairer)))
 
     def test_the_command_in_a_denial_lifts_it(self):
         self.secure()
