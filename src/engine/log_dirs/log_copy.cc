@@ -7,6 +7,7 @@
 
 #include "engine/storage/checkpoint_text.h"
 #include "engine/storage/file_names.h"
+#include "engine/storage/segment_extents.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -14,6 +15,8 @@ namespace highwater::engine {
 using io::IoStatus;
 
 bool should_copy(const io::DirectoryEntry& file) {
+  // Without it, the gaps of a log that is no longer compacted would count as damage.
+  if (file.name == extents_name) return !file.is_directory;
   return !file.is_directory && !file.name.ends_with(suffix::deleted) && !file.name.ends_with(".tmp");
 }
 

@@ -257,7 +257,15 @@ void LogDirs::note_created(const LogName& name, const Uuid& topic_id) {
   if (!appending_) tasks_.spawn(append_created());
 }
 
-// A line that is not written only weakens the evidence of a later loss, so nothing is synced and failures are ignored.
+// In every directory, because a log that has moved is still listed where it was created.
+void LogDirs::note_removed(const std::string& topic, const TopicPartition& partition) {
+  for (ReplicaList& list : present_) list.remove(topic, partition.index, partition.topic_id);
+  if (!present_.empty()) return;
+  for (std::string& lines : created_) lines += removed_replica_line(topic, partition.index, partition.topic_id);
+  if (!appending_) tasks_.spawn(append_created());
+}
+
+// A line that is not written only blurs the evidence of a later loss, so nothing is synced and failures are ignored.
 io::Task<void> LogDirs::append_created() {
   appending_ = true;
   const auto has_lines = [](const std::string& lines) { return !lines.empty(); };

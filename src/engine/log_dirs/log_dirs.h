@@ -112,6 +112,8 @@ class LogDirs {
   std::optional<std::string> why_lost(const AbsentReplica& replica) const { return lost_logs_.why_lost(replica); }
   // Call when the folder of a new log is durable. Adds it to the directory's list of replicas, in the background.
   void note_created(const LogName& name, const Uuid& topic_id);
+  // Call when a replica is no longer assigned to this broker, so that it is new if it is assigned again.
+  void note_removed(const std::string& topic, const TopicPartition& partition);
   // Call when every assigned replica is opened, and marked if it is suspect. Rewrites the lists of replicas.
   io::Task<void> end_start(BrokerEpoch epoch);
 

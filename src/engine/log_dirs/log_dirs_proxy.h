@@ -41,6 +41,10 @@ class LogDirsProxy {
   void note_created(LogDirs::LogName name, Uuid topic_id) {
     cores_.post(0, [&target = directories_, name = std::move(name), topic_id] { target.note_created(name, topic_id); });
   }
+  void note_removed(std::string topic, TopicPartition partition) {
+    cores_.post(
+        0, [&target = directories_, topic = std::move(topic), partition] { target.note_removed(topic, partition); });
+  }
   io::Future<Result<void>> raise_log_starts(std::vector<LogPosition> logs) {
     return cores_.call<Result<void>>(
         self_, 0, [&target = directories_, logs = std::move(logs)](Reply<Result<void>> reply) mutable {

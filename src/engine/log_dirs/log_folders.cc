@@ -151,6 +151,7 @@ void LogFolders::retire_strays(const HostedPaths& paths, io::WaitGroup& pending)
       continue;
     }
     logger_.warn("{} belongs to no partition of this broker", log.path);
+    if (log.topic_id.has_value() && !is_here) log_dirs_.note_removed(log.topic, {*log.topic_id, log.index});
     tasks_.spawn(retire_stray(std::move(log), pending));
   }
 }

@@ -78,5 +78,13 @@ TEST_CASE("a list of replicas is read up to its last whole line, and the last li
   CHECK(list.find("t", 0) == topic_id);
 }
 
+TEST_CASE("a removal takes a replica off the list, but not its successor") {
+  const std::string created = replica_list_line("t", 0, topic_id);
+  const std::string removed = removed_replica_line("t", 0, topic_id);
+  CHECK(parse_replica_list(created + removed).topic_ids.empty());
+  CHECK(parse_replica_list(created + removed + created).find("t", 0) == topic_id);
+  CHECK(parse_replica_list(created + removed_replica_line("t", 0, deleted_topic_id)).find("t", 0) == topic_id);
+}
+
 }  // namespace
 }  // namespace highwater::engine

@@ -10,12 +10,17 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::string_view epoch_key = "broker.epoch";
+constexpr std::string_view removed_prefix = "removed ";
 
 }  // namespace
 
 std::optional<Uuid> ReplicaList::find(const std::string& topic, std::int32_t index) const {
   const auto found = topic_ids.find({topic, index});
   return found == topic_ids.end() ? std::nullopt : std::optional(found->second);
+}
+
+void ReplicaList::remove(const std::string& topic, std::int32_t index, const Uuid& topic_id) {
+  if (find(topic, index) == topic_id) topic_ids.erase({topic, index});
 }
 
 bool is_same_topic(const Uuid& one, const Uuid& other) {
@@ -30,6 +35,10 @@ std::string replica_list_line(std::string_view topic, std::int32_t index, const 
   return fmt::format("{} {}\n", topic_id.to_text(), partition_directory_name(topic, index));
 }
 
+std::string removed_replica_line(std::string_view topic, std::int32_t index, const Uuid& topic_id) {
+  return std::string(removed_prefix) + replica_list_line(topic, index, topic_id);
+}
+
 std::string replica_list_text(const ReplicaList& list) {
   std::string text = fmt::format("{} {}\n", epoch_key, list.broker_epoch.value_or(-1));
   for (const auto& [name, topic_id] : list.topic_ids) text += replica_list_line(name.first, name.second, topic_id);
@@ -39,8 +48,10 @@ std::string replica_list_text(const ReplicaList& list) {
 ReplicaList parse_replica_list(std::string_view text) {
   ReplicaList list;
   for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
-    const std::string_view line = text.substr(0, end);
+    std::string_view line = text.substr(0, end);
     text.remove_prefix(end + 1);
+    const bool is_removal = line.starts_with(removed_prefix);
+    if (is_removal) line.remove_prefix(removed_prefix.size());
     const std::size_t blank = line.find(' ');
     if (blank == std::string_view::npos) continue;
     const std::string_view key = line.substr(0, blank);
@@ -51,7 +62,12 @@ ReplicaList parse_replica_list(std::string_view text) {
     }
     const auto topic_id = Uuid::from_text(key);
     const auto name = parse_partition_directory(value);
-    if (topic_id.has_value() && name.has_value()) list.topic_ids[{name->topic, name->index}] = *topic_id;
+    if (!topic_id.has_value() || !name.has_value()) continue;
+    if (is_removal) {
+      list.remove(name->topic, name->index, *topic_id);
+    } else {
+      list.topic_ids[{name->topic, name->index}] = *topic_id;
+    }
   }
   return list;
 }

@@ -1,6 +1,6 @@
 // The file `highwater-replicas` of one log directory: the replicas that were created there, with their topic ids. It
 // tells a folder that was lost from one that was never created, also before any checkpoint names the log. Rewritten at
-// each start and appended to afterwards; a line may outlive its replica. Format: docs/formats/log-directory.md.
+// each start and appended to afterwards, also when a replica is removed. Format: docs/formats/log-directory.md.
 #pragma once
 
 #include <cstddef>
@@ -26,6 +26,8 @@ struct ReplicaList {
   std::map<std::pair<std::string, std::int32_t>, Uuid> topic_ids;
 
   std::optional<Uuid> find(const std::string& topic, std::int32_t index) const;
+  // Leaves the entry of a newer topic with that name.
+  void remove(const std::string& topic, std::int32_t index, const Uuid& topic_id);
 };
 
 // True also if they differ in one character. Random ids never differ so little, so one of the two is damaged then.
@@ -33,6 +35,7 @@ bool is_same_topic(const Uuid& one, const Uuid& other);
 
 std::string replica_list_text(const ReplicaList& list);
 std::string replica_list_line(std::string_view topic, std::int32_t index, const Uuid& topic_id);
+std::string removed_replica_line(std::string_view topic, std::int32_t index, const Uuid& topic_id);
 // Skips the lines that cannot be read.
 ReplicaList parse_replica_list(std::string_view text);
 

@@ -10,12 +10,16 @@
 
 #include "engine/log_dirs/suspect_files.h"
 #include "foundation/base/planted.h"
+#include "machines/log/epochs.h"
+#include "machines/metadata/image.h"
 
 namespace highwater::engine {
 
 using State = HostedPartition::State;
 
 namespace {
+
+constexpr std::size_t epoch_file_bytes_max = std::size_t{64} << 20;
 
 LogDirs::LogName log_name_of(const HostedPartition& hosted) {
   const Partition::Identity& identity = hosted.partition->identity();
@@ -25,6 +29,19 @@ LogDirs::LogName log_name_of(const HostedPartition& hosted) {
 Suspicion& suspect(HostedPartition& hosted, std::string reason) {
   if (!hosted.is_suspect()) hosted.suspicion = Suspicion{.reason = std::move(reason)};
   return *hosted.suspicion;
+}
+
+// A sole replica whose partition has had no leader since the log's last epoch lacks nothing, even in a directory that
+// looks like an older copy. Apache Kafka leaves such a directory if it is stopped between registering and loading logs.
+io::Task<bool> has_last_epoch(io::FileSystem& files, const HostedPartition& hosted) {
+  const auto text =
+      co_await files.read_file(join_path(hosted.found.log->path, epoch_checkpoint_name), epoch_file_bytes_max);
+  const Assignment& assignment = hosted.assignment;
+  if (!text.has_value() || assignment.replicas.size() != 1 || assignment.leader != no_node) co_return false;
+  if (assignment.directory == metadata::lost_directory) co_return false;
+  const auto epochs = log::EpochCache::from_checkpoint_text(as_text(text->view()));
+  const auto latest = epochs.has_value() ? epochs->latest() : std::nullopt;
+  co_return latest.has_value() && latest->epoch == assignment.leader_epoch - 1;
 }
 
 OpenPlan plan_of(const std::optional<FoundLog>& log) {
@@ -139,6 +156,8 @@ io::Task<bool> LogOpener::prepare_found(HostedPartition& hosted) {
     log.damage.reset();
   }
   if (!log.loss.has_value()) co_return true;
+  const bool is_complete = co_await has_last_epoch(partition_deps_.reactor.files(), hosted);
+  if (is_complete) co_return true;
   suspect(hosted, *log.loss);
   const bool is_marked = co_await folders_.mark_suspect(log.path, *log.loss);
   co_return is_marked;

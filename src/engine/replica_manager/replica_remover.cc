@@ -63,6 +63,7 @@ void ReplicaRemover::end(const TopicPartition& id) {
   Assignment assignment = std::move(hosted.assignment);
   const configs::TopicSettings settings = hosted.settings;
   partitions_.extract(id).reset();
+  folders_.log_dirs().note_removed(assignment.topic, id);
   if (is_reassigned) listener_.on_reassigned(std::move(assignment), settings);
   partitions_.operations().end();
 }

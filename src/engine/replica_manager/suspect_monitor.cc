@@ -49,6 +49,26 @@ bool has_rejoined(const HostedPartition& hosted) {
   return (is_lost || has_left_isr) && has_other_leader(hosted) && hosted.partition->has_caught_up();
 }
 
+void log_suspicion(const Logger& logger, const HostedPartition& hosted) {
+  // As after a disk was replaced: the operator has nothing to do.
+  if (hosted.is_online() && has_other_leader(hosted))
+    return logger.warn("{} is suspect and will not lead: {}. It gets the records from its leader, broker {}",
+                       name_of(hosted), hosted.suspicion->reason, hosted.assignment.leader);
+  const std::string_view remedy = has_peers(hosted)
+                                      ? "It gets the records from another replica. If none has them, restore it"
+                                      : "It has no other replica. Restore it";
+  const std::string text = fmt::format(
+      "{0} is suspect and will not lead: {1}. {2} from a backup, or stop the broker and run: highwater accept-loss -c "
+      "CONFIG {0}",
+      name_of(hosted), hosted.suspicion->reason, remedy);
+  // The refusal of a log has already been logged as an error.
+  if (hosted.state == HostedPartition::State::failed) {
+    logger.warn("{}", text);
+  } else {
+    logger.error("{}", text);
+  }
+}
+
 }  // namespace
 
 SuspectMonitor::SuspectMonitor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Reopen reopen)
@@ -67,19 +87,7 @@ void SuspectMonitor::on_opened(HostedPartition& hosted) {
   on_assigned(hosted);
   restored_.erase(id);
   if (!suspects_.insert(id).second) return;
-  const std::string_view remedy = has_peers(hosted)
-                                      ? "It gets the records from another replica. If none has them, restore it"
-                                      : "It has no other replica. Restore it";
-  const std::string text = fmt::format(
-      "{0} is suspect and will not lead: {1}. {2} from a backup, or stop the broker and run: highwater accept-loss -c "
-      "CONFIG {0}",
-      name_of(hosted), hosted.suspicion->reason, remedy);
-  // The refusal of a log has already been logged as an error.
-  if (hosted.state == HostedPartition::State::failed) {
-    logger_.warn("{}", text);
-  } else {
-    logger_.error("{}", text);
-  }
+  log_suspicion(logger_, hosted);
   if (!std::exchange(is_running_, true)) tasks_.spawn(run());
 }
 

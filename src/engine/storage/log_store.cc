@@ -231,6 +231,8 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
     Slice producers = co_await encode_producers();
     last.push_back({join_path(directory_, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
   }
+  // A gap in the active segment is not recorded yet. If this fails, a later start reports the gap as damage.
+  if (!settings_.cleanup_compact) (void)co_await extents_.save();
   for (const auto& segment : segments_) segment->log.close();
   tail_.clear();
   co_return Result<void, StoreError>{};

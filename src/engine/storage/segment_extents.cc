@@ -100,7 +100,9 @@ std::vector<Offset> SegmentExtents::contradicted() const {
 
 io::Task<io::IoStatus> SegmentExtents::save() {
   is_kept_ = is_kept_ || store_.settings_.cleanup_compact;
-  if (!is_loaded_ || !is_kept_ || store_.segments_.size() == 1) co_return io::IoStatus{};
+  // Without compaction, even a file without entries says something: that the log has gaps.
+  const bool says_nothing = store_.segments_.size() == 1 && store_.settings_.cleanup_compact;
+  if (!is_loaded_ || !is_kept_ || says_nothing) co_return io::IoStatus{};
   Slice content = encode();
   const auto checksum = load_be<std::uint32_t>(content.data() + checksum_at);
   if (saved_checksum_ == checksum) co_return io::IoStatus{};
