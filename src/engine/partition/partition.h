@@ -59,7 +59,8 @@ class PartitionEvents {
   virtual void on_isr_proposal(Partition& partition, replica::InSyncWish wish) = 0;
   // The leader's log start offset is ahead of this follower's.
   virtual void on_leader_log_start(Partition& partition) = 0;
-  // Called for a follower on every assignment, and after its log was reopened or truncated.
+  // Called for a follower on every assignment, and after its log was reopened or truncated. Also called when a
+  // follower fails: Partition::follows() is false from then on, and fetching for it must stop.
   virtual void on_following(Partition& partition) = 0;
 };
 

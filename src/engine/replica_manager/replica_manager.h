@@ -89,6 +89,8 @@ class FollowingListener {
  public:
   virtual ~FollowingListener() = default;
   // Called on every assignment, and after the log was reopened or truncated. Holds while Partition::follows() is true.
+  // Also called when a follower fails. follows() is false then, and the listener must drop it from its fetch session;
+  // otherwise the leader would go on counting an idle replica as caught up.
   virtual void on_following(Partition& partition) = 0;
 };
 
