@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from doc_runner import DocTest
-from harness import BINARY
+from harness import BINARY, run
 
 import damage
 from clusters import CONTROLLER, Cluster, placement_of
@@ -61,6 +61,27 @@ class LongestLogTest(DocTest):
         wait_in_sync(self.cluster, "orders")
         for node in self.cluster.brokers():
             until(PATIENCE, f"all records on broker {node.number}", lambda node=node: log_bytes(node, "orders-0") == written)
+
+    def test_a_stale_replica_does_not_lead_while_the_only_copy_is_stopped_to_accept_a_loss(self):
+        self.start(1, 2)
+        damage.write(self.cluster, "orders", 0, [record_batch([b"on both"])])
+        self.nodes[2].stop()
+        until(PATIENCE, "broker 1 alone in sync", lambda: placement_of(self.cluster, "orders").in_sync == [1])
+        for number in range(5):
+            self.shell(f"echo {number} | highwater produce orders -b {self.nodes[1].bootstrap}")
+        self.nodes[1].stop()
+        last = damage.batches(self.nodes[1], "orders-0")[-1]
+        os.truncate(last.path, last.position)
+        left = log_bytes(self.nodes[1], "orders-0")
+
+        controller = self.nodes[CONTROLLER].process
+        self.cluster.start([2, 1])
+        until(PATIENCE, "a decision", lambda: re.search("Elected broker|no replica is known to have all", controller.output))
+        self.nodes[1].stop()
+        self.assertIn("offsets 5 to 5 are lost", run("accept-loss", "-c", self.nodes[1].config, "orders-0").stdout)
+        self.nodes[1].start()
+        wait_in_sync(self.cluster, "orders")
+        self.assertEqual([log_bytes(node, "orders-0") for node in self.cluster.brokers()], [left, left])
 
     def test_records_that_an_unclean_election_drops_come_back_as_documented(self):
         self.start(1, 2)

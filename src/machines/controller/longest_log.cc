@@ -14,6 +14,13 @@ using State = Candidate::State;
 bool is_sound(const Candidate& replica) { return !replica.is_lost && replica.state != State::without_log; }
 bool is_online(const Candidate& replica) { return replica.state != State::away && replica.state != State::without_log; }
 bool has_answered(const Candidate& replica) { return replica.state == State::answered; }
+bool is_unmeasured_loss(const Candidate& replica) { return replica.is_lost && replica.state == State::cannot_tell; }
+
+bool is_unsound_with_records(const Candidate& replica) {
+  if (is_sound(replica)) return false;
+  if (has_answered(replica)) return replica.end_of(last_epoch)->end > 0;
+  return replica.state != State::without_log || replica.committed_end > 0;
+}
 
 // By rank, by the last record, then in the order of the assignment.
 bool goes_before(const Candidate* one, const Candidate* other) {
@@ -35,21 +42,20 @@ class Chooser {
   }
 
   Choice choose() {
-    if (const Candidate* last = last_to_leave_isr(); last != nullptr && last->state == State::cannot_tell)
-      return {Kind::elect, last->node};
     const bool accepts_loss = unclean_ != UncleanElection::disabled;
+    const Candidate* last = last_to_leave_isr();
+    if (last != nullptr && last->state == State::cannot_tell &&
+        (accepts_loss || !may_be_behind(*last, is_unsound_with_records)))
+      return {Kind::elect, last->node};
     if (std::vector<NodeId> away = awaited(); !accepts_loss && !away.empty()) return {Kind::wait, no_node, away};
     std::vector<NodeId> unanswered = nodes([](const Candidate& one) { return one.state == State::unanswered; });
     if (unclean_ != UncleanElection::requested && !unanswered.empty()) return {Kind::ask, no_node, unanswered};
 
     const Candidate* best = longest(nullptr, sound_);
-    // Every committed record is on min.insync.replicas replicas. Otherwise the operator decides which loss to accept.
-    const bool may_be_only_on_lost =
-        std::ranges::count_if(replicas_, [](const Candidate& one) { return !is_sound(one); }) >= min_insync_replicas_;
-    if (!accepts_loss && may_be_only_on_lost) best = longest(best, lost_);
+    if (!accepts_loss && may_be_only_on_lost()) best = longest(best, lost_);
     if (!missing_.nodes.empty()) return missing_;
     if (accepts_loss) return choose_any(best);
-    if (best != nullptr && !best->is_lost && !lacks_committed(*best) &&
+    if (best != nullptr && !best->is_lost && !lacks_committed(*best) && !may_be_behind(*best, is_unmeasured_loss) &&
         (is_any_ranked_answer() || std::ranges::all_of(sound_, answered)))
       return {Kind::elect, best->node};
     return {Kind::no_sound_log, no_node,
@@ -75,6 +81,17 @@ class Chooser {
     return last;
   }
 
+  // Every committed record is on min.insync.replicas replicas. Otherwise the operator decides which loss to accept.
+  bool may_be_only_on_lost() const {
+    return std::ranges::count_if(replicas_, [](const Candidate& one) { return !is_sound(one); }) >=
+           min_insync_replicas_;
+  }
+
+  // Whether it may have left the ISR long before a replica that matches, with which it cannot be compared.
+  bool may_be_behind(const Candidate& replica, bool (*matches)(const Candidate&)) const {
+    return replica.rank != Rank::last_leader && may_be_only_on_lost() && std::ranges::any_of(replicas_, matches);
+  }
+
   bool lacks_committed(const Candidate& replica) const {
     const Offset end = replica.end_of(last_epoch)->end;
     return std::ranges::any_of(replicas_, [end](const Candidate& one) { return one.committed_end > end; });
@@ -84,12 +101,14 @@ class Chooser {
     return std::ranges::any_of(sound_, [](const Candidate* one) { return one->rank != Rank::other && answered(one); });
   }
 
-  // The last two members of the ISR hold every committed record that more than one member had.
+  // The last two members of the ISR hold every committed record that more than one member had. A lost replica
+  // is away until its broker has started, and again while the operator restores it.
   std::vector<NodeId> awaited() const {
     const auto is_ranked = [](const Candidate& one) { return one.rank != Rank::other; };
     const bool ranked_suffice = std::ranges::count_if(replicas_, is_ranked) >= 2 && last_to_leave_isr() != nullptr;
+    const bool awaits_lost = may_be_only_on_lost();
     return nodes([&](const Candidate& one) {
-      return one.state == State::away && !one.is_lost && (is_ranked(one) || !ranked_suffice);
+      return one.state == State::away && (!one.is_lost || awaits_lost) && (is_ranked(one) || !ranked_suffice);
     });
   }
 

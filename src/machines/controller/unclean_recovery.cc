@@ -128,7 +128,13 @@ void UncleanRecovery::refresh(const Subject& subject, Survey& survey) {
   for (const NodeId node : partition.replicas) {
     const metadata::BrokerImage* broker = subject.image.find_broker(node);
     const Uuid directory = directory_of(partition, node);
-    if (broker == nullptr || !broker->active()) continue;
+    if (broker == nullptr) continue;
+    if (!broker->active()) {
+      // What a refused log has shown to be committed still counts while its broker is stopped to restore it.
+      if (const Offset committed = survey.online[node].committed_end; committed != no_offset)
+        online[node] = {.directory = directory, .state = State::away, .committed_end = committed, .is_final = true};
+      continue;
+    }
     if (directory != metadata::lost_directory && !is_online(directory, broker->directories)) continue;
     Replica& known = survey.online[node];
     const bool holds = known.broker_epoch == broker->epoch && known.directory == directory;

@@ -288,6 +288,82 @@ TEST_CASE("without a sound copy nobody leads until the loss is accepted") {
   CHECK(cluster.leader() == 1);
 }
 
+TEST_CASE("a lost replica that may hold the only copy is waited for while its broker is fenced") {
+  for (const int elr : {0, 1}) {
+    for (const bool starts_last : {false, true}) {
+      Cluster cluster(1, static_cast<std::int16_t>(elr));
+      cluster.stop({3, 2, 1});
+      cluster.logs[1] = {{0, 150}};
+      for (const NodeId id : starts_last ? Nodes{2, 3, 1} : Nodes{1, 2, 3})
+        cluster.start(id, id == 1 ? Start::lost : Start::clean);
+      CHECK(cluster.says(Kind::no_sound_log, {1}));
+      cluster.stop({1});
+      CHECK(cluster.says(Kind::wait, {1}));
+      cluster.fail_over();
+      CHECK(cluster.says(Kind::wait, {1}));
+      cluster.assign(1, directory_of(1));
+      cluster.start(1, Start::clean);
+      CHECK(cluster.leader() == 1);
+    }
+  }
+}
+
+TEST_CASE("a lost replica is not waited for if another one must have its committed records") {
+  Cluster cluster(2);
+  cluster.stop({3, 2, 1});
+  cluster.start(1, Start::lost);
+  cluster.stop({1});
+  cluster.start(2);
+  CHECK(cluster.leader() == 2);
+}
+
+TEST_CASE("the committed end of a refused log counts until its broker responds again") {
+  Cluster cluster(2);
+  cluster.stop({3, 2, 1});
+  cluster.failures[1] = Outcome::damaged;
+  cluster.committed_end = 101;
+  cluster.start(1, Start::lost);
+  cluster.start(2);
+  cluster.stop({1});
+  CHECK(cluster.says(Kind::no_sound_log, {1}));
+  cluster.failures.clear();
+  cluster.logs[1] = {{0, 101}};
+  cluster.assign(1, directory_of(1));
+  cluster.start(1, Start::clean);
+  CHECK(cluster.leader() == 1);
+}
+
+TEST_CASE("a former follower does not lead if it cannot be compared with a lost replica that has records") {
+  Cluster cluster(1);
+  cluster.stop({3, 2, 1});
+  cluster.logs[1] = {{0, 150}};
+  Nodes named{1, 2};
+  SUBCASE("the follower cannot tell") { cluster.failures[2] = Outcome::unsupported; }
+  SUBCASE("nor can it with a refused log") { cluster.failures = {{1, Outcome::damaged}, {2, Outcome::unsupported}}; }
+  SUBCASE("neither can tell") { cluster.failures = {{1, Outcome::unsupported}, {2, Outcome::unsupported}}; }
+  SUBCASE("the lost replica cannot tell") {
+    cluster.failures[1] = Outcome::unsupported;
+    named = {1};
+  }
+  cluster.start(1, Start::lost);
+  cluster.start(2, Start::clean);
+  CHECK(cluster.says(Kind::no_sound_log, named));
+  CHECK(cluster.request_unclean_election() == 0);
+  CHECK(cluster.leader() == 2);
+}
+
+TEST_CASE("a follower that cannot tell leads if the lost replica has nothing that it lacks") {
+  for (const int min_isr : {1, 2}) {
+    Cluster cluster(min_isr);
+    cluster.stop({3, 2, 1});
+    if (min_isr == 1) cluster.logs[1] = {};
+    cluster.failures[2] = Outcome::unsupported;
+    cluster.start(2);
+    cluster.start(1, Start::lost);
+    CHECK(cluster.leader() == 2);
+  }
+}
+
 TEST_CASE("the response of a broker that has restarted since does not count") {
   Cluster cluster(1);
   cluster.stop({3, 2, 1});
