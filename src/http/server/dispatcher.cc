@@ -15,6 +15,7 @@ namespace highwater::http {
 namespace {
 
 constexpr std::size_t login_threads = 8;
+constexpr Duration login_check_interval = Duration::from_ms(500);  // below the period of the calls of advance()
 constexpr std::size_t bytes_per_read_timeout = 64 << 10;
 constexpr std::string_view internal_error = "Internal Server Error";
 
@@ -81,8 +82,10 @@ StreamPtr Dispatcher::open(Request request, const RequestSource& source) {
   const OriginVerdict verdict = check_origin(options_.origin_policy, *source.scope, request);
   const Router::Match match = router_.match(request);
   auto stream = std::make_shared<Stream>(std::move(request), *source.listener, budget_);
-  stream->progress() = {
-      .route = match.route, .received = now_, .is_cross_origin = verdict == OriginVerdict::accepted_cross_origin};
+  stream->progress() = {.route = match.route,
+                        .received = now_,
+                        .login_checked = now_,
+                        .is_cross_origin = verdict == OriginVerdict::accepted_cross_origin};
   if (auto response = screen(stream->request(), verdict, match)) {
     stream->respond(std::move(*response));
   } else {
@@ -139,9 +142,12 @@ std::optional<Rejection> Dispatcher::check_body_size(const Route& route, std::si
   return Rejection{413, fmt::format("The request body is larger than {} bytes.", limit)};
 }
 
+bool Dispatcher::needs_login(const Route* route) const {
+  return options_.authenticator != nullptr && route != nullptr && route->options.access != Access::open;
+}
+
 void Dispatcher::authenticate(const StreamPtr& stream) {
-  if (options_.authenticator == nullptr || stream->progress().route->options.access == Access::open)
-    return stream->admit(nullptr);
+  if (!needs_login(stream->progress().route)) return stream->admit(nullptr);
   if (auto identity = options_.authenticator->cached(stream->request())) return stream->admit(std::move(identity));
   const bool is_queued = login_pool_.submit([this, stream] {
     run_guarded(*stream, [&] {
@@ -150,6 +156,25 @@ void Dispatcher::authenticate(const StreamPtr& stream) {
     });
   });
   if (!is_queued) fail(*stream, overloaded());
+}
+
+// Only a rejection ends the request, so that streams outlast an outage of whatever checks the logins.
+void Dispatcher::authenticate_again(const StreamPtr& stream) {
+  Stream::Progress& progress = stream->progress();
+  if (now_ < progress.login_checked + login_check_interval || !needs_login(progress.route)) return;
+  progress.login_checked = now_;
+  if (!stream->status().is_admitted || options_.authenticator->cached(stream->request())) return;
+  if (stream->is_checking_login().exchange(true)) return;
+  const bool is_queued = login_pool_.submit([this, stream] {
+    run_guarded(*stream, [&] {
+      auto identity = options_.authenticator->authenticate(stream->request());
+      if (identity || identity.error().status != 401) return;
+      stream->respond(std::move(identity.error()));
+      stream->abort();  // acts only if a streamed response had begun
+    });
+    stream->is_checking_login() = false;
+  });
+  if (!is_queued) stream->is_checking_login() = false;
 }
 
 void Dispatcher::receive_body(Stream& stream, std::string_view bytes) {
@@ -164,6 +189,7 @@ void Dispatcher::receive_body(Stream& stream, std::string_view bytes) {
 }
 
 void Dispatcher::advance(const StreamPtr& stream) {
+  authenticate_again(stream);
   Stream::Progress& progress = stream->progress();
   if (progress.is_dispatched) return;
   if (const auto status = stream->status(); !status.is_admitted || status.phase != Stream::Phase::pending) return;

@@ -45,7 +45,8 @@ class Dispatcher {
   StreamPtr reject(const Rejection& rejection, const RequestSource& source);
   void fail(Exchange& exchange, const Rejection& rejection) const;
   void receive_body(Stream& stream, std::string_view bytes);
-  // Starts the handler when it is due, and enforces the read timeout.
+  // Starts the handler when it is due, enforces the read timeout, and ends a request whose login is no longer valid.
+  // Call it at least once a second.
   void advance(const StreamPtr& stream);
   // Call once per response. The fields include Content-Length and are valid until the next call.
   std::span<const FieldView> begin_response(Stream& stream, const Stream::Status& status);
@@ -59,7 +60,9 @@ class Dispatcher {
   Response error(const Rejection& rejection) const;
   std::optional<Response> screen(const Request& request, OriginVerdict verdict, const Router::Match& match) const;
   std::optional<Rejection> check_body_size(const Route& route, std::size_t bytes) const;
+  bool needs_login(const Route* route) const;
   void authenticate(const StreamPtr& stream);
+  void authenticate_again(const StreamPtr& stream);
   void run_handler(const StreamPtr& stream, const Route& route) const;
   void run_guarded(Exchange& exchange, const auto& work) const;
   void add_cors_fields(const Request& request);

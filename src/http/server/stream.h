@@ -49,6 +49,7 @@ class Stream final : public Exchange {
   struct Progress {
     const Route* route = nullptr;
     Instant received;
+    Instant login_checked;
     Instant body_deadline = Instant::never();
     std::size_t body_bytes = 0;
     bool has_whole_body = false;
@@ -74,6 +75,8 @@ class Stream final : public Exchange {
 
   // The request has passed all checks. Any thread.
   void admit(std::shared_ptr<const Identity> identity);
+  // Set while a further check of the login is queued or running. Any thread.
+  std::atomic<bool>& is_checking_login() { return is_checking_login_; }
   Status status() const;
   Progress& progress() { return progress_; }
   // Drops the bytes if the response is complete.
@@ -97,6 +100,7 @@ class Stream final : public Exchange {
   Progress progress_;
   std::shared_ptr<MemoryBudget> budget_;
   std::size_t head_bytes_ = 0;
+  std::atomic<bool> is_checking_login_ = false;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

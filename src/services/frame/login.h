@@ -1,4 +1,5 @@
-// Checks HTTP credentials by logging in to the cluster with them, and caches the successes. Thread-safe.
+// Checks HTTP credentials by logging in to the cluster with them, and caches the successes. The HTTP server asks
+// again while a request is open, and ends it at a 401. Thread-safe.
 #pragma once
 
 #include <array>
