@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <set>
 #include <utility>
 
 #include "foundation/base/whole_number.h"
@@ -38,6 +39,38 @@ Outcome<Json> Call::body() const {
   if (!json) return refuse(Code::bad_request, "The request body is not JSON: " + json.error().text);
   if (!json->is_object()) return refuse(Code::bad_request, "The request body must be a JSON object");
   return std::move(*json);
+}
+
+Outcome<bool> Call::may_read_referrer(std::vector<VersionKey> versions) const {
+  std::set<std::string> subjects;
+  {
+    std::set<VersionKey> seen;
+    const auto state = store.view();
+    for (std::size_t i = 0; i < versions.size(); ++i) {
+      for (VersionKey& referrer : state->referrers(versions[i], Show::all)) {
+        if (!seen.insert(referrer).second) continue;
+        subjects.insert(referrer.subject);
+        versions.push_back(std::move(referrer));
+      }
+    }
+  }
+  const auto found = rights.readable({subjects.begin(), subjects.end()});
+  if (!found) return std::unexpected(found.error());
+  return !found->empty();
+}
+
+Outcome<VersionKey> Call::readable(VersionKey key) const {
+  const auto allowed = rights.to_read(key.subject);
+  if (allowed) return key;
+  if (allowed.error().code != Code::forbidden) return std::unexpected(allowed.error());
+  if (key.version == serde::latest_version) {
+    const auto state = store.view();
+    if (const NumberedVersion* latest = latest_of(state->versions(key.subject), Show::live))
+      key.version = latest->first;
+  }
+  const auto is_referenced = may_read_referrer({key});
+  if (is_referenced.value_or(false)) return key;
+  return std::unexpected(is_referenced ? allowed.error() : is_referenced.error());
 }
 
 Outcome<Page> Call::page() const {

@@ -47,6 +47,11 @@ struct Call {
   bool qualifies_references() const { return request.query("referenceFormat") == "qualified"; }
   Outcome<Json> body() const;
 
+  // Whether the user may read a subject that refers to one of the versions, directly or through others.
+  Outcome<bool> may_read_referrer(std::vector<VersionKey> versions) const;
+  // Who may read a schema may read what it refers to. With only that right, "latest" is resolved in the result.
+  Outcome<VersionKey> readable(VersionKey key) const;
+
   Outcome<Page> page() const;
   // The requested page of an array.
   Outcome<Json> paged(Json all) const;

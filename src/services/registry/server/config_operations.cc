@@ -30,6 +30,10 @@ Outcome<Json> put_config(const Call& call) {
   if (const auto allowed = call.rights.to_configure(call.scope()); !allowed) return std::unexpected(allowed.error());
   auto body = call.body();
   if (!body) return body;
+  // Services follow an alias with their own credentials, so it must not lead them to the subject of someone else.
+  if (const std::string& alias = (*body)["alias"].text(); !alias.empty())
+    if (const auto allowed = call.rights.to_configure(qualify(alias, context_of(call.scope()))); !allowed)
+      return std::unexpected(allowed.error());
   return call.write([&](const State& state) { return update_config(state, call.scope(), *body); });
 }
 
@@ -47,6 +51,8 @@ Outcome<Json> put_mode(const Call& call) {
   if (const auto allowed = check_mode_change(call); !allowed) return std::unexpected(allowed.error());
   auto body = call.body();
   if (!body) return body;
+  if (http::equals_ignoring_case((*body)["mode"].text(), "IMPORT"))
+    if (const auto allowed = call.rights.to_import(); !allowed) return std::unexpected(allowed.error());
   const auto force = flag_of<Force>(call, "force");
   return call.write([&](const State& state) { return update_mode(state, call.scope(), *body, force); });
 }

@@ -1,6 +1,7 @@
 #include "services/registry/server/rights.h"
 
 #include "services/frame/cluster_user.h"
+#include "services/frame/subject_topic.h"
 #include "services/registry/state/subject_name.h"
 
 namespace highwater::registry {
@@ -8,21 +9,16 @@ namespace {
 
 using api::AclOperation;
 using api::AclResource;
+using services::topic_of_subject;
 
 bool is_context(std::string_view scope) { return SubjectName::parse(scope).name.empty(); }
-
-std::string_view topic_of(std::string_view subject) {
-  for (const std::string_view suffix : {"-key", "-value"})
-    if (subject.ends_with(suffix) && subject != suffix) return subject.substr(0, subject.size() - suffix.size());
-  return subject;
-}
 
 }  // namespace
 
 Outcome<void> Rights::require(AclOperation operation, std::string_view scope) const {
-  const services::Permission permission = is_context(scope)
-                                              ? services::Permission{operation, AclResource::cluster, {}}
-                                              : services::Permission{operation, AclResource::topic, topic_of(scope)};
+  const services::Permission permission =
+      is_context(scope) ? services::Permission{operation, AclResource::cluster, {}}
+                        : services::Permission{operation, AclResource::topic, topic_of_subject(scope)};
   const auto allowed = user_->may(permission);
   if (!allowed) return refuse(Code::unavailable, allowed.error().text);
   if (!*allowed) return refuse(Code::forbidden, services::denial_message(*user_, permission));
@@ -39,10 +35,17 @@ Outcome<void> Rights::to_delete(std::string_view subject) const { return require
 
 Outcome<void> Rights::to_configure(std::string_view scope) const { return require(AclOperation::alter_configs, scope); }
 
+Outcome<void> Rights::to_import() const {
+  Outcome<void> allowed = to_configure(global_scope);
+  if (!allowed && allowed.error().code == Code::forbidden)
+    allowed.error().message += " An import takes ids of the whole context.";
+  return allowed;
+}
+
 Outcome<std::vector<std::string>> Rights::readable(std::vector<std::string> subjects) const {
   if (are_unlimited()) return subjects;
   std::vector<std::string> topics, kept;
-  for (const std::string& subject : subjects) topics.emplace_back(topic_of(subject));
+  for (const std::string& subject : subjects) topics.emplace_back(topic_of_subject(subject));
   const auto allowed = user_->may_each(AclOperation::describe, AclResource::topic, topics);
   if (!allowed) return refuse(Code::unavailable, allowed.error().text);
   for (std::size_t i = 0; i < subjects.size(); ++i)
@@ -51,7 +54,7 @@ Outcome<std::vector<std::string>> Rights::readable(std::vector<std::string> subj
 }
 
 bool Rights::may_read_cached(std::string_view subject) const {
-  return user_->may_cached({AclOperation::describe, AclResource::topic, topic_of(subject)}).value_or(false);
+  return user_->may_cached({AclOperation::describe, AclResource::topic, topic_of_subject(subject)}).value_or(false);
 }
 
 }  // namespace highwater::registry

@@ -1,5 +1,4 @@
-// Rights per subject, from the cluster's topic ACLs. The subjects T-key and T-value belong to the topic T, and any
-// other subject to the topic of its own name, which need not exist. Contexts belong to the cluster.
+// Rights per subject, from the cluster's topic ACLs: see services::topic_of_subject(). Contexts belong to the cluster.
 #pragma once
 
 #include <string>
@@ -23,6 +22,7 @@ class Rights {
   Outcome<void> to_register(std::string_view subject) const;
   Outcome<void> to_delete(std::string_view subject) const;
   Outcome<void> to_configure(std::string_view scope) const;
+  Outcome<void> to_import() const;
 
   Outcome<std::vector<std::string>> readable(std::vector<std::string> subjects) const;
   bool may_read_cached(std::string_view subject) const;

@@ -37,14 +37,17 @@ Outcome<std::vector<VersionKey>> readable_uses(const Call& call, const Found& fo
   return uses;
 }
 
-// A user may read a schema through any subject that has it.
+// A user may read a schema through any subject that has it or refers to it.
 Outcome<void> check_readable(const Call& call, const Found& found) {
   if (call.rights.are_unlimited()) return {};
   const auto uses = readable_uses(call, found, Show::all);
   if (!uses) return std::unexpected(uses.error());
-  if (uses->empty())
-    return refuse(Code::forbidden, "Reading a schema needs DESCRIBE on the topic of one of its subjects.");
-  return {};
+  if (!uses->empty()) return {};
+  auto all = call.store.view()->uses(found.context, found.id, Show::all);
+  const auto is_referenced = call.may_read_referrer(std::move(all));
+  if (!is_referenced) return std::unexpected(is_referenced.error());
+  if (*is_referenced) return {};
+  return refuse(Code::forbidden, "Reading a schema needs DESCRIBE on the topic of one of its subjects.");
 }
 
 Outcome<Found> readable_by_id(const Call& call) {

@@ -108,8 +108,9 @@ class RegistryService final : public services::Service {
     if (!freshness) return response_for(request, std::unexpected(freshness.error()));
     call.freshness = *freshness;
     Outcome<Json> outcome = operation.handler(call);
-    // Clients take "not found" as final, so it must not come from an outdated state.
-    if (!outcome && outcome.error().status() == 404 && call.freshness == Freshness::unknown) {
+    // Clients take these as final, so they must not come from an outdated state. A new reference can give a right.
+    const bool is_final = !outcome && (outcome.error().status() == 404 || outcome.error().status() == 403);
+    if (is_final && call.freshness == Freshness::unknown) {
       call.freshness = Freshness::current;
       const auto caught_up = store_->catch_up();
       outcome = caught_up ? operation.handler(call) : std::unexpected(caught_up.error());

@@ -15,7 +15,7 @@ Outcome<std::string> readable_subject(const Call& call) {
   return subject;
 }
 
-Outcome<VersionKey> readable_version(const Call& call) {
+Outcome<VersionKey> version_of_readable_subject(const Call& call) {
   const auto number = call.version();
   if (!number) return std::unexpected(number.error());
   const auto subject = readable_subject(call);
@@ -23,8 +23,7 @@ Outcome<VersionKey> readable_version(const Call& call) {
   return VersionKey{*subject, *number};
 }
 
-Outcome<SchemaRequest> read_request(const Call& call) {
-  auto subject = readable_subject(call);
+Outcome<SchemaRequest> read_request(const Call& call, const Outcome<std::string>& subject) {
   if (!subject) return std::unexpected(subject.error());
   const auto body = call.body();
   if (!body) return std::unexpected(body.error());
@@ -32,9 +31,11 @@ Outcome<SchemaRequest> read_request(const Call& call) {
   if (!request) return request;
   if (request->schema.references.size() > max_references)
     return refuse(Code::too_large, "A schema may have at most " + std::to_string(max_references) + " references");
-  for (const auto& reference : request->schema.references)
-    if (const auto allowed = call.rights.to_read(qualify(reference.subject, context_of(*subject))); !allowed)
-      return std::unexpected(allowed.error());
+  for (auto& reference : request->schema.references) {
+    const auto target = call.readable({qualify(reference.subject, context_of(*subject)), reference.version});
+    if (!target) return std::unexpected(target.error());
+    reference.version = target->version;
+  }
   // Clients always send normalize=false, so it does not override the config.
   if (call.request.query_flag("normalize")) request->form = Form::normalized;
   request->format = call.format();
@@ -66,7 +67,9 @@ Outcome<Json> list_versions(const Call& call) {
 }
 
 Outcome<Json> get_version(const Call& call) {
-  const auto key = readable_version(call);
+  const auto number = call.version();
+  if (!number) return std::unexpected(number.error());
+  const auto key = call.readable({call.subject(), *number});
   if (!key) return std::unexpected(key.error());
   const auto state = call.store.view();
   const auto entry = state->version(key->subject, key->version, call.show());
@@ -102,7 +105,7 @@ Outcome<Json> get_latest_with_metadata(const Call& call) {
 }
 
 Outcome<Json> list_referrers(const Call& call) {
-  const auto key = readable_version(call);
+  const auto key = version_of_readable_subject(call);
   if (!key) return std::unexpected(key.error());
   const auto state = call.store.view();
   const auto entry = state->version(key->subject, key->version, Show::all);
@@ -116,16 +119,42 @@ Outcome<Json> list_referrers(const Call& call) {
 }
 
 Outcome<Json> add_version(const Call& call) {
-  const auto request = read_request(call);
+  const auto request = read_request(call, readable_subject(call));
   if (!request) return std::unexpected(request.error());
   if (const auto allowed = call.rights.to_register(request->subject); !allowed) return std::unexpected(allowed.error());
-  return call.write([&](const State& state) { return register_schema(state, *request); });
+  const Outcome<void> may_import = request->id ? call.rights.to_import() : Outcome<void>();
+  return call.write([&](const State& state) -> Outcome<Change> {
+    if (!may_import && state.effective_mode(request->subject) == "IMPORT") return std::unexpected(may_import.error());
+    return register_schema(state, *request);
+  });
 }
 
-Outcome<Json> look_up(const Call& call) {
-  const auto request = read_request(call);
+Outcome<Json> look_up_in(const Call& call, const std::string& subject) {
+  const auto request = read_request(call, subject);
   if (!request) return std::unexpected(request.error());
   return look_up_schema(*call.store.view(), *request, call.show());
+}
+
+std::vector<VersionKey> version_keys(const State& state, const std::string& subject) {
+  std::vector<VersionKey> keys;
+  for (const auto& [number, version] : state.versions(subject)) keys.push_back({subject, number});
+  return keys;
+}
+
+// Serializers also look up what their schema refers to. Such a user learns nothing about the other versions.
+Outcome<Json> look_up(const Call& call) {
+  const std::string subject = call.subject();
+  const auto allowed = call.rights.to_read(subject);
+  if (allowed) return look_up_in(call, subject);
+  if (allowed.error().code != Code::forbidden) return std::unexpected(allowed.error());
+  auto keys = version_keys(*call.store.view(), subject);
+  const auto is_referenced = call.may_read_referrer(std::move(keys));
+  if (!is_referenced) return std::unexpected(is_referenced.error());
+  auto found = *is_referenced ? look_up_in(call, subject) : std::unexpected(allowed.error());
+  if (!found) return std::unexpected(allowed.error());
+  const auto key = call.readable({subject, static_cast<int>((*found)["version"].as_int().value_or(0))});
+  if (!key) return std::unexpected(key.error());
+  return found;
 }
 
 Outcome<Json> test_compatibility(const Call& call) {
@@ -135,7 +164,7 @@ Outcome<Json> test_compatibility(const Call& call) {
     if (!number) return std::unexpected(number.error());
     against = *number;
   }
-  const auto request = read_request(call);
+  const auto request = read_request(call, readable_subject(call));
   if (!request) return std::unexpected(request.error());
   const auto problems = test_schema(*call.store.view(), *request, against);
   if (!problems) return std::unexpected(problems.error());
@@ -147,7 +176,7 @@ Outcome<Json> test_compatibility(const Call& call) {
 }
 
 Outcome<Json> remove_version(const Call& call) {
-  const auto key = readable_version(call);
+  const auto key = version_of_readable_subject(call);
   if (!key) return std::unexpected(key.error());
   if (const auto allowed = call.rights.to_delete(key->subject); !allowed) return std::unexpected(allowed.error());
   // A retry must not resolve "latest" again and delete a second version.
