@@ -378,7 +378,9 @@ class Permissions(SqlTest):
         copy = "CREATE STREAM copy AS SELECT * FROM {};"
         eventually("her new rights", lambda: "READ on topic private" in self.refusal(copy.format("private"), alice, 403))
         self.assertIn("Cannot create topic", self.refusal(copy.format("public"), alice, 403))
-        self.assertIn("DELETE", self.refusal("DROP TABLE seen DELETE TOPIC;", alice, 403))
+        self.assertIn("WRITE on topic SEEN", self.refusal("DROP TABLE seen;", alice, 403))
+        self.platform.allow("alice", "Write", "--topic", "SEEN")
+        eventually("her right to drop", lambda: "DELETE" in self.refusal("DROP TABLE seen DELETE TOPIC;", alice, 403))
         self.platform.allow("alice", "Create", "--topic", "COPY")
         eventually("her query", lambda: alice.post("/ksql", {"ksql": copy.format("public")}).status == 200)
 

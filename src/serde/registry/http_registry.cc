@@ -11,6 +11,7 @@
 #include "http/url.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/references.h"
+#include "serde/registry/subject_index.h"
 
 namespace highwater::serde {
 namespace {
@@ -87,7 +88,7 @@ Result<Json> read_response(const Server& server, const http::Response& response)
                   code);
 }
 
-class HttpRegistry final : public Registry {
+class HttpRegistry final : public Registry, public SubjectIndex {
  public:
   HttpRegistry(std::vector<Server> servers, http::Client client, std::size_t cached_schemas)
       : servers_(std::move(servers)), client_(std::move(client)), capacity_(cached_schemas) {}
@@ -155,6 +156,35 @@ class HttpRegistry final : public Registry {
   }
 
   void cancel() override { client_.cancel(); }
+
+  Result<std::vector<std::string>> subjects_of_id(std::int32_t id, std::string_view subject) override {
+    const std::string context = subject.empty() ? "" : "&subject=" + http::escape(subject);
+    const auto body = call("GET", fmt::format("/schemas/ids/{}/subjects?deleted=true{}", id, context));
+    if (!body) return std::unexpected(body.error());
+    return strings_of(*body);
+  }
+
+  Result<std::vector<std::string>> subjects_of_guid(std::string_view guid) override {
+    const auto body = call("GET", fmt::format("/schemas/guids/{}/ids", http::escape(guid)));
+    if (!body) return std::unexpected(body.error());
+    std::vector<std::string> all;
+    for (const Json& each : body->items()) {
+      const auto found = subjects_of_id(int_of(each["id"]), fmt::format(":{}:", each["context"].text()));
+      if (!found) return std::unexpected(found.error());
+      all.insert(all.end(), found->begin(), found->end());
+    }
+    return all;
+  }
+
+  Result<std::string> resolve_alias(std::string_view subject) override {
+    constexpr std::string_view default_context = ":.:";
+    const auto config = call("GET", "/config/" + http::escape(subject));
+    if (!config && config.error().kind != Error::Kind::not_found) return std::unexpected(config.error());
+    std::string target(subject);
+    if (config && !(*config)["alias"].text().empty())
+      target = in_context_of(subject, {.references = {{.subject = (*config)["alias"].text()}}}).references[0].subject;
+    return target.starts_with(default_context) ? target.substr(default_context.size()) : target;
+  }
 
  private:
   Result<SchemaText> text_of(std::string_view subject, int version) override {

@@ -50,13 +50,15 @@ Json Command::to_json() const {
   Json& stored = json.add("properties", Json::object());
   for (const auto& [name, value] : properties) stored.add(name, value);
   if (source) json.add("source", source_to_json(*source));
+  if (!user.empty()) json.add("user", user);
   return json;
 }
 
 SqlResult<Command> Command::from_json(const Json& json) {
   if (json["format"].as_int() != command_format)
     return invalid("The command was written by a newer release or another product.");
-  Command command{.statement = json["statement"].text(), .query_id = json["queryId"].text()};
+  Command command{
+      .statement = json["statement"].text(), .query_id = json["queryId"].text(), .user = json["user"].text()};
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   if (json.contains("source")) {
     HW_SQL_ASSIGN(Source stored, source_from_json(json["source"]));
@@ -67,6 +69,21 @@ SqlResult<Command> Command::from_json(const Json& json) {
 
 bool is_command(StatementKind kind) {
   return kind <= StatementKind::alter_system && kind != StatementKind::insert_values;
+}
+
+bool controls_queries(StatementKind kind) {
+  return kind == StatementKind::terminate || kind == StatementKind::pause || kind == StatementKind::resume;
+}
+
+bool names_source(StatementKind kind) {
+  return kind <= StatementKind::alter_source || kind == StatementKind::describe_source;
+}
+
+std::vector<std::string> PersistentQuery::topics() const {
+  std::vector<std::string> all;
+  for (const auto& [alias, source] : plan->analysis.sources) all.push_back(source->topic);
+  if (target) all.push_back(target->topic);
+  return all;
 }
 
 const PersistentQuery* Engine::query_of(const std::string& source) const {
@@ -121,10 +138,23 @@ SqlResult<Command> Engine::prepare(const Statement& statement, const Properties&
   return command;
 }
 
+std::vector<std::string> Engine::topics_named_by(const Statement& statement) const {
+  if (const auto found = queries_.find(statement.name); controls_queries(statement.kind) && found != queries_.end())
+    return found->second.topics();
+  if (const SourcePtr source = catalog_.find_source(statement.name); source && names_source(statement.kind))
+    return {source->topic};
+  return {};
+}
+
 SqlResult<Applied> Engine::apply(const Command& command) {
   HW_SQL_ASSIGN(const Statement statement, parse_statement({command.statement}));
-  SqlResult<Applied> applied = dispatch(statement, command);
-  if (applied) ++applied_;
+  std::vector<std::string> topics = topics_named_by(statement);
+  HW_SQL_ASSIGN(Applied applied, dispatch(statement, command));
+  ++applied_;
+  if (command.source) topics = {command.source->topic};
+  if (const auto started = queries_.find(command.query_id); started != queries_.end())
+    topics = started->second.topics();
+  applied.topics = std::move(topics);
   return applied;
 }
 
@@ -173,7 +203,8 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .statement = statement.text,
                         .properties = command.properties,
                         .target = target,
-                        .sequence = applied_};
+                        .sequence = applied_,
+                        .creator = command.user};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
     HW_SQL_ASSIGN(query.plan,
@@ -201,8 +232,7 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   const PersistentQuery* own = query_of(source->name);
   std::string users;
   for (const auto& [id, query] : queries_) {
-    if (&query != own && (query.target->name == source->name || query.plan->reads(source->name)))
-      users += (users.empty() ? "" : ", ") + id;
+    if (&query != own && query.uses(source->name)) users += (users.empty() ? "" : ", ") + id;
   }
   if (!users.empty())
     return invalid(

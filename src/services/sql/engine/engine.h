@@ -24,6 +24,7 @@ struct Command {
   Properties properties;
   SourcePtr source;      // what a CREATE or ALTER defines, with inferred columns and schema ids
   std::string query_id;  // of the query that it starts or replaces
+  std::string user;      // who sent it, as "User:alice"; empty without login
 
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
@@ -40,6 +41,11 @@ struct PersistentQuery {
   std::shared_ptr<const Plan> plan;  // a different one after CREATE OR REPLACE
   std::uint64_t sequence = 0;        // of the command that first created it; tells apart two uses of one QUERY_ID
   bool paused = false;
+  std::string creator;  // Command::user of its current statement
+
+  // Of its sources and its target.
+  std::vector<std::string> topics() const;
+  bool uses(const std::string& source) const { return target->name == source || plan->reads(source); }
 };
 
 struct Applied {
@@ -48,6 +54,7 @@ struct Applied {
   // After DROP ... DELETE TOPIC. The server that took the request deletes the topic and its subjects; a replay must
   // not.
   SourcePtr topic_to_delete;
+  std::vector<std::string> topics;  // of the source or query that the command names
 };
 
 // Whether prepare() creates topics and registers schemas.
@@ -55,6 +62,10 @@ enum class Effects : std::uint8_t { perform, skip };
 
 // Whether such statements go through prepare() and apply().
 bool is_command(StatementKind kind);
+// TERMINATE, PAUSE and RESUME.
+bool controls_queries(StatementKind kind);
+// Whether the statement's name is that of a source, which may be a new one.
+bool names_source(StatementKind kind);
 
 class Engine {
  public:
@@ -78,6 +89,7 @@ class Engine {
  private:
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
   SqlResult<PersistentQuery> require_query(const Statement& statement) const;
+  std::vector<std::string> topics_named_by(const Statement& statement) const;
   SqlResult<Applied> dispatch(const Statement& statement, const Command& command);
   SqlResult<Applied> define_source(const Statement& statement, const Command& command);
   SqlResult<Applied> start_query(const Statement& statement, const Command& command, const SourcePtr& target);

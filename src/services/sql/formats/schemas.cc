@@ -6,6 +6,7 @@
 #include <set>
 
 #include "services/sql/formats/model.h"
+#include "services/sql/formats/registry_denial.h"
 
 namespace highwater::sql {
 namespace {
@@ -17,6 +18,7 @@ SqlResult<T> about_schema(const Source& source, RecordPart part, serde::Result<T
   if (result) return std::move(*result);
   const std::string text =
       fmt::format("The {} schema of topic '{}': {}", part_name(part), source.topic, result.error().text);
+  if (lacks_permission(result.error())) return std::unexpected(Error{ErrorKind::denied, text});
   return result.error().is_retriable() ? unavailable(text) : invalid(text);
 }
 
@@ -160,7 +162,10 @@ SqlResult<void> register_schema(Source& source, RecordPart part, const RegistryP
     if (format.schema_id.value_or(latest->id) == latest->id) return {};
   }
   HW_SQL_ASSIGN(const serde::SchemaText schema, schema_to_register(source, part, *registry));
-  HW_SQL_ASSIGN(const auto added, about_schema(source, part, registry->add(source.subject(part), schema)));
+  const auto result = registry->add(source.subject(part), schema);
+  // Nothing is written to a read-only source, so a user who may only read can declare one.
+  if (!result && source.read_only && lacks_permission(result.error())) return {};
+  HW_SQL_ASSIGN(const auto added, about_schema(source, part, result));
   if (!format.schema_id) format.schema_id = added.id;
   return {};
 }

@@ -119,6 +119,8 @@ ServerSettings ServerSettings::read(services::Context& context) {
   if (file.find("ksql.queries.file"))
     file.reject("ksql.queries.file", "there is no headless mode; remove the key and run `highwater sql -f FILE` once");
   settings.processing_log = read_processing_log(file, settings.service_id);
+  if (file.choice("highwater.sql.command.permission", {"WRITE", "DESCRIBE"}) == "DESCRIBE")
+    settings.command_permission = api::AclOperation::describe;
   settings.client.erase("auto.offset.reset");
   settings.streams = settings.client;
   read_query_defaults(file, settings);

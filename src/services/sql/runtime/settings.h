@@ -33,6 +33,7 @@ struct ServerSettings {
   std::size_t max_push_queries = 0;
   std::size_t max_pull_queries = 0;
   std::size_t push_state_bytes = 0;
+  api::AclOperation command_permission = api::AclOperation::write;  // on the command topic, to change the catalog
   ProcessingLogSettings processing_log;
   RegistryPtr registry;
   std::string connect_url;

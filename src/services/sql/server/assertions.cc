@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "foundation/base/whole_number.h"
+#include "services/sql/formats/registry_denial.h"
 #include "services/sql/server/statements.h"
 
 namespace highwater::sql {
@@ -34,7 +35,8 @@ SqlResult<bool> schema_exists(serde::Registry& registry, const Statement& statem
     found = registry.lookup(statement.name, text);
   }
   if (found || found.error().kind == serde::Error::Kind::not_found) return found.has_value();
-  return unavailable(found.error().text);
+  const bool is_denied = lacks_permission(found.error());
+  return std::unexpected(Error{is_denied ? ErrorKind::denied : ErrorKind::unavailable, found.error().text});
 }
 
 }  // namespace
@@ -63,7 +65,7 @@ SqlResult<Json> assert_topic(Session& session, const Statement& statement) {
 }
 
 SqlResult<Json> assert_schema(Session& session, const Statement& statement) {
-  const RegistryPtr& registry = session.backend.settings.registry;
+  const RegistryPtr& registry = session.registry;
   if (!registry) return invalid("ASSERT SCHEMA needs ksql.schema.registry.url in the server's file.");
   if (statement.schema_id > INT32_MAX) return invalid("The schema id is too large.", statement.position);
   HW_SQL_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {

@@ -12,7 +12,7 @@ using Operation = api::AclOperation;
 
 std::string command_id(const Statement& statement) {
   const Kind kind = statement.kind;
-  if (kind == Kind::terminate || kind == Kind::pause || kind == Kind::resume) {
+  if (controls_queries(kind)) {
     const char* verb = kind == Kind::pause ? "pause" : "resume";
     return fmt::format("{}/{}/execute", kind == Kind::terminate ? "terminate" : verb,
                        statement.all ? "ALL" : statement.name);
@@ -26,7 +26,34 @@ std::string command_id(const Statement& statement) {
 
 // The push query that a TERMINATE names, or null.
 OpenQueryPtr push_query_of(const Session& session, const Statement& statement) {
-  return statement.kind == Kind::terminate ? session.backend.open_queries.find(statement.name) : nullptr;
+  OpenQueryPtr open = statement.kind == Kind::terminate ? session.backend.open_queries.find(statement.name) : nullptr;
+  return open && (open->query.plan || open->owner == session.user->id()) ? open : nullptr;
+}
+
+// Readers of the same topic must not end each other's queries.
+SqlResult<void> check_may_close(const Session& session, const OpenQuery& push) {
+  if (push.owner == session.user->id()) return {};
+  HW_SQL_TRY(session.require_command_permission());
+  HW_SQL_TRY(session.rights().to_describe(push.query));
+  for (const std::string& topic : push.query.topics()) HW_SQL_TRY(require(*session.user, Operation::write, topic));
+  return {};
+}
+
+// ALL covers the queries that the user may control. Unless these are all, each needs a command of its own.
+SqlResult<std::vector<Statement>> narrow_all(const Session& session, const Statement& statement, const Engine& engine) {
+  HW_SQL_TRY(session.require_command_permission());
+  const Rights rights(*session.user, engine);
+  HW_SQL_ASSIGN(const bool controls_all, is_granted(rights.to_change(statement)));
+  if (controls_all) return std::vector{statement};
+  const char* verb = statement.kind == Kind::pause ? "PAUSE" : "RESUME";
+  if (statement.kind == Kind::terminate) verb = "TERMINATE";
+  std::vector<Statement> parts;
+  for (const auto& [id, query] : engine.queries()) {
+    HW_SQL_ASSIGN(const bool controls, is_granted(rights.to_control(query, statement.kind)));
+    if (controls && query.kind != PersistentQuery::Kind::source_table)
+      parts.push_back({.kind = statement.kind, .text = fmt::format("{} `{}`;", verb, id), .name = id});
+  }
+  return parts;
 }
 
 SqlResult<void> check_permissions(const Session& session, const Command& command, const Applied& applied,
@@ -34,10 +61,7 @@ SqlResult<void> check_permissions(const Session& session, const Command& command
   if (command.source) HW_SQL_TRY(require(*session.user, Operation::describe, command.source->topic));
   if (applied.topic_to_delete) HW_SQL_TRY(require(*session.user, Operation::remove, applied.topic_to_delete->topic));
   if (command.query_id.empty()) return {};
-  const PersistentQuery& query = engine.queries().at(command.query_id);
-  HW_SQL_TRY(session.require_reading(*query.plan));
-  if (query.kind == PersistentQuery::Kind::source_table) return {};
-  return require(*session.user, Operation::write, query.target->topic);
+  return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id));
 }
 
 // So that a query sees every record that is written after its statement has returned, however late it starts.
@@ -64,15 +88,18 @@ Json status_entity(const Statement& statement, const Applied& applied, const std
                 {{"commandId", command_id(statement)}, {"commandStatus", status}, {"commandSequenceNumber", sequence}});
 }
 
-}  // namespace
-
-SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
-                                    ClusterEnvironment& environment) {
-  const OpenQueryPtr push = push_query_of(session, statement);
-  if (!push || push->owner != session.user->id())
-    HW_SQL_TRY(require(*session.user, Operation::write, session.backend.settings.command_topic()));
-  if (push) return Applied{.message = "Query terminated.", .changed = false};
+SqlResult<Applied> validate_one(const Session& session, const Statement& statement, Engine& engine,
+                                ClusterEnvironment& environment) {
+  if (const OpenQueryPtr push = push_query_of(session, statement)) {
+    HW_SQL_TRY(check_may_close(session, *push));
+    return Applied{.message = "Query terminated.", .changed = false};
+  }
+  HW_SQL_TRY(session.require_command_permission());
+  const Rights rights(*session.user, engine);
+  HW_SQL_TRY(rights.check_names(statement));
+  HW_SQL_TRY(rights.to_change(statement));
   if (statement.kind == Kind::alter_system) {
+    HW_SQL_TRY(require(*session.user, Operation::alter_configs, session.backend.settings.command_topic()));
     HW_SQL_ASSIGN(const PropertyRule* rule, find_property(statement.name));
     HW_SQL_TRY(rule->check(statement.value));
   }
@@ -82,11 +109,11 @@ SqlResult<Applied> validate_command(const Session& session, const Statement& sta
   return applied;
 }
 
-SqlResult<Json> run_command(Session& session, const Statement& statement) {
+SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
-  ClusterEnvironment environment(session.clients->admin(), backend.settings.registry);
+  ClusterEnvironment environment(session.clients->admin(), session.registry);
   Engine copy = session.engine();
-  HW_SQL_ASSIGN(const Applied expected, validate_command(session, statement, copy, environment));
+  HW_SQL_ASSIGN(const Applied expected, validate_one(session, statement, copy, environment));
   if (const OpenQueryPtr push = push_query_of(session, statement)) push->close();
   if (!expected.changed) {
     if (statement.kind == Kind::create_source || statement.kind == Kind::create_as_select)
@@ -95,9 +122,10 @@ SqlResult<Json> run_command(Session& session, const Statement& statement) {
   }
   const auto prepare = [&](const Engine& engine) -> SqlResult<Submission> {
     copy = engine;
-    HW_SQL_TRY(validate_command(session, statement, copy, environment));
+    HW_SQL_TRY(validate_one(session, statement, copy, environment));
     Submission submission{command_id(statement)};
     HW_SQL_ASSIGN(submission.command, engine.prepare(statement, session.properties(), environment));
+    if (!session.user->is_anonymous()) submission.command.user = session.user->principal();
     if (const std::string& id = submission.command.query_id; !id.empty() && !engine.queries().contains(id)) {
       HW_SQL_ASSIGN(submission.start_offsets, start_offsets(*session.clients, copy.queries().at(id)));
     }
@@ -107,10 +135,39 @@ SqlResult<Json> run_command(Session& session, const Statement& statement) {
   HW_SQL_ASSIGN(const Applied applied, SqlResult<Applied>(outcome.applied));
   session.state = backend.commands.state();
   backend.queries.settle();
-  if (statement.kind == Kind::terminate && statement.all)
-    for (const OpenQueryPtr& push : backend.open_queries.push_queries()) push->close();
   if (applied.topic_to_delete) HW_SQL_TRY(environment.delete_topic(*applied.topic_to_delete));
   return status_entity(statement, applied, outcome.query_id, outcome.sequence);
+}
+
+// The result for ALL does not depend on the queries.
+SqlResult<Applied> result_of_all(const Statement& statement) { return Engine().apply({.statement = statement.text}); }
+
+}  // namespace
+
+SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
+                                    ClusterEnvironment& environment) {
+  if (!statement.all) return validate_one(session, statement, engine, environment);
+  HW_SQL_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, engine));
+  for (const Statement& part : parts) HW_SQL_TRY(validate_one(session, part, engine, environment));
+  return result_of_all(statement);
+}
+
+SqlResult<Json> run_command(Session& session, const Statement& statement) {
+  if (!statement.all) return run_one(session, statement);
+  HW_SQL_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, session.engine()));
+  for (const Statement& part : parts) {
+    const SqlResult<Json> result = run_one(session, part);
+    // Another request may have terminated the query meanwhile.
+    if (!result && (part.all || session.backend.commands.state()->engine.queries().contains(part.name))) return result;
+  }
+  if (statement.kind == Kind::terminate) {
+    for (const OpenQueryPtr& push : session.backend.open_queries.push_queries()) {
+      HW_SQL_ASSIGN(const bool may_close, is_granted(check_may_close(session, *push)));
+      if (may_close) push->close();
+    }
+  }
+  HW_SQL_ASSIGN(const Applied applied, result_of_all(statement));
+  return status_entity(statement, applied, "", session.state->sequence);
 }
 
 }  // namespace highwater::sql

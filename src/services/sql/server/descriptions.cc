@@ -1,6 +1,8 @@
 // States and counters are those of this server's share of a query.
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "services/sql/server/statements.h"
 
 namespace highwater::sql {
@@ -40,6 +42,8 @@ QueryReport report_of(const Session& session, const PersistentQuery& query) {
   return query.target && !query.id.empty() ? session.backend.queries.report(query) : QueryReport();
 }
 
+Json creator_json(const PersistentQuery& query) { return query.creator.empty() ? Json() : Json(query.creator); }
+
 Json query_summary(const Session& session, const PersistentQuery& query) {
   const std::string state(state_name(query, report_of(session, query)));
   return Json::object({{"queryString", query.statement},
@@ -48,6 +52,7 @@ Json query_summary(const Session& session, const PersistentQuery& query) {
                        {"id", query.id},
                        {"statusCount", Json::object({{state, 1}})},
                        {"queryType", query.target ? "PERSISTENT" : "PUSH"},
+                       {"creator", creator_json(query)},
                        {"state", state}});
 }
 
@@ -79,7 +84,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   const ServerSettings& settings = session.backend.settings;
   const QueryReport report = report_of(session, query);
   const bool is_running = !query.id.empty();
-  HW_SQL_ASSIGN(const std::string topology, topology_text(query, settings.registry));
+  HW_SQL_ASSIGN(const std::string topology, topology_text(query, session.registry));
   Json json = Json::object({{"id", query.id},
                             {"statementText", query.statement},
                             {"windowType", window_json(query.plan->window)},
@@ -88,6 +93,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"topology", topology},
                             {"executionPlan", query.plan->text()},
                             {"queryType", query.target ? "PERSISTENT" : "PUSH"},
+                            {"creator", creator_json(query)},
                             {"state", is_running ? Json(state_name(query, report)) : Json()},
                             {"consumerGroupId", is_running && query.target ? application_id(settings, query) : ""},
                             {"tasksMetadata", tasks_json(report.status)}});
@@ -134,7 +140,7 @@ void add_queries(const Session& session, const Source& source, bool extended, Js
   std::uint64_t errors = 0;
   for (const auto& [id, query] : session.engine().queries()) {
     const bool writes = query.target->name == source.name;
-    if ((!writes && !query.plan->reads(source.name)) || !session.require_describing(query)) continue;
+    if (!query.uses(source.name) || !session.rights().to_describe(query)) continue;
     (writes ? writers : readers).push(query_summary(session, query));
     if (!writes) dependents.push(query.target->name);
     if (!writes || !extended) continue;
@@ -149,6 +155,19 @@ void add_queries(const Session& session, const Source& source, bool extended, Js
   json.add("writeQueries", std::move(writers));
   json.add("queryOffsetSummaries", std::move(offsets));
   json.add("sourceConstraints", std::move(dependents));
+}
+
+// The statement of a derived source names the sources of its query and their columns.
+std::string visible_statement(const Session& session, const Source& source) {
+  if (!source.derived || session.user->is_anonymous()) return source.statement;
+  const std::vector<StatementText> texts = split_statements(source.statement);
+  const SqlResult<Statement> created = parse_statement(texts.empty() ? StatementText() : texts.front());
+  if (!created || !created->query) return "";
+  const auto is_visible = [&](const Relation& input) {
+    return !session.engine().catalog().sources.contains(input.name) || session.rights().require_source(input.name, {});
+  };
+  const Query& query = *created->query;
+  return is_visible(query.from) && std::ranges::all_of(query.joins, is_visible, &Join::right) ? source.statement : "";
 }
 
 Json source_description(const Session& session, const Source& source, bool extended) {
@@ -168,7 +187,7 @@ Json source_description(const Session& session, const Source& source, bool exten
                             {"topic", source.topic},
                             {"partitions", topic.partitions},
                             {"replication", topic.replicas},
-                            {"statement", source.statement},
+                            {"statement", visible_statement(session, source)},
                             {"clusterStatistics", Json::array()},
                             {"clusterErrorStats", Json::array()}});
   add_queries(session, source, extended, json);
@@ -189,9 +208,8 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
   for (const OpenQueryPtr& push : session.backend.open_queries.push_queries()) queries.push_back(push->query);
   Json list = Json::array();
   for (const PersistentQuery& query : queries) {
-    const SqlResult<void> visible = session.require_describing(query);
-    if (!visible && visible.error().kind == ErrorKind::denied) continue;
-    HW_SQL_TRY(SqlResult<void>(visible));
+    HW_SQL_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
+    if (!is_visible) continue;
     HW_SQL_ASSIGN(Json item, statement.extended ? query_description(session, query) : query_summary(session, query));
     list.push(std::move(item));
   }
@@ -200,14 +218,13 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
 }
 
 SqlResult<Json> describe_source(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const SourcePtr source, session.engine().catalog().require_source(statement.name, statement.position));
-  HW_SQL_TRY(require(*session.user, api::AclOperation::describe, source->topic));
+  HW_SQL_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
   return list_entity("sourceDescription", statement, "sourceDescription",
                      source_description(session, *source, statement.extended));
 }
 
 SqlResult<Json> describe_sources(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.visible_sources());
+  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
   Json list = Json::array();
   for (const SourcePtr& source : sources)
     if (source->kind == statement.source_kind) list.push(source_description(session, *source, statement.extended));
@@ -216,17 +233,20 @@ SqlResult<Json> describe_sources(Session& session, const Statement& statement) {
 
 SqlResult<Json> explain(Session& session, const Statement& statement) {
   PersistentQuery query;
-  if (const OpenQueryPtr push = session.backend.open_queries.find(statement.name); push && push->query.plan) {
+  const OpenQueryPtr push = session.backend.open_queries.find(statement.name);
+  const bool is_push = push && push->query.plan;
+  if (!is_push) HW_SQL_TRY(session.rights().check_names(statement));
+  if (is_push) {
     query = push->query;
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {
     query.statement = statement.inner->text;
     HW_SQL_ASSIGN(query.plan,
                   plan_push_query(*statement.inner->query, session.engine().catalog(), session.properties()));
   } else {
-    ClusterEnvironment environment(session.clients->admin(), session.backend.settings.registry);
+    ClusterEnvironment environment(session.clients->admin(), session.registry);
     HW_SQL_ASSIGN(query, session.engine().explain(statement, session.properties(), environment));
   }
-  HW_SQL_TRY(session.require_describing(query));
+  HW_SQL_TRY(session.rights().to_describe(query));
   HW_SQL_ASSIGN(Json description, query_description(session, query));
   return list_entity("queryDescription", statement, "queryDescription", std::move(description));
 }

@@ -1,6 +1,28 @@
 #include "services/sql/server/errors.h"
 
+#include <optional>
+#include <string>
+
+#include "services/sql/syntax/lexer.h"
+
 namespace highwater::sql {
+namespace {
+
+// The text before the configuration of CREATE ... CONNECTOR. The statement need not be valid.
+std::optional<std::string_view> before_connector_config(std::string_view statement) {
+  Lexer lexer(statement);
+  bool creates = false;
+  bool is_connector = false;
+  for (Token token = lexer.next(); token.kind != TokenKind::end; token = lexer.next()) {
+    const bool is_name = token.kind == TokenKind::word || token.kind == TokenKind::quoted_identifier;
+    if (is_connector && (token.is("WITH") || !is_name)) return std::string_view(statement.begin(), token.text.begin());
+    is_connector = is_connector || (creates && token.is("CONNECTOR"));
+    creates = token.is("CREATE") || (creates && is_name && !token.is("STREAM") && !token.is("TABLE"));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 int status_of(const Error& error) {
   if (error.kind == ErrorKind::denied) return 403;
@@ -20,10 +42,19 @@ http::Response generic_error(const Error& error) { return generic_error(status_o
 http::Response statement_error(const Error& error, std::string_view statement, Json entities) {
   const int status = status_of(error);
   const char* prefix = error.kind == ErrorKind::not_implemented ? "Not implemented: " : "";
+  std::string message = prefix + error.message();
+  std::string text(statement);
+  // A configuration may hold passwords, and responses are often logged. A syntax error quotes a token.
+  if (const auto start = before_connector_config(statement)) {
+    text = std::string(*start) + "WITH (...);";
+    if (const std::size_t quote = message.find(", but found ");
+        error.kind == ErrorKind::syntax && quote != std::string::npos)
+      message = message.substr(0, quote) + ".";
+  }
   Json body = Json::object({{"@type", "statement_error"},
                             {"error_code", status == 400 ? 40001 : status * 100},
-                            {"message", prefix + error.message()},
-                            {"statementText", statement}});
+                            {"message", message},
+                            {"statementText", text}});
   body.add("entities", std::move(entities));
   return http::Response::json(status, body);
 }

@@ -13,7 +13,7 @@ int status_of(const Error& error);
 Json error_json(int status, std::string_view message);
 http::Response generic_error(int status, std::string_view message);
 http::Response generic_error(const Error& error);
-// `entities` are the results of the statements that ran before it.
+// `entities` are the results of the statements that ran before it. The configuration of a connector is left out.
 http::Response statement_error(const Error& error, std::string_view statement, Json entities = Json::array());
 
 }  // namespace highwater::sql

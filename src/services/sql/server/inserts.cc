@@ -93,9 +93,9 @@ class RowWriter {
     const bool is_quoted =
         written.size() > 2 && (written[0] == '`' || written[0] == '"') && written.back() == written[0];
     const std::string name = is_quoted ? written.substr(1, written.size() - 2) : upper_case(written);
-    HW_SQL_ASSIGN(const SourcePtr target, session.engine().catalog().require_source(name, {}));
+    HW_SQL_ASSIGN(const SourcePtr target, session.rights().require_source(name, {}));
     HW_SQL_TRY(check_may_insert(session, target->topic));
-    HW_SQL_ASSIGN(RowInserter inserter, RowInserter::open(target, backend.settings.registry));
+    HW_SQL_ASSIGN(RowInserter inserter, RowInserter::open(target, session.registry));
     HW_SQL_ASSIGN(ProducerPtr producer, session.clients->producer_for(target->topic));
     return RowWriter(std::move(producer), target, std::move(inserter));
   }

@@ -55,7 +55,7 @@ Json describe_overload(std::string_view signature) {
 
 SqlResult<Json> show_sources(Session& session, const Statement& statement) {
   if (statement.extended) return describe_sources(session, statement);
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.visible_sources());
+  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
   Json list = Json::array();
   for (const SourcePtr& source : sources) {
     if (source->kind != statement.source_kind) continue;

@@ -101,8 +101,8 @@ SqlResult<void> print_topic(const Session& session, const Statement& statement, 
   HW_SQL_ASSIGN(TopicReader reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
                                                       TopicReader::Mode::follow));
   HW_SQL_TRY(writer.start({}, ResultWriter::Delivery::streamed));
-  PartPrinter keys("Key", session.backend.settings.registry);
-  PartPrinter values("Value", session.backend.settings.registry);
+  PartPrinter keys("Key", session.registry);
+  PartPrinter values("Value", session.registry);
   std::int64_t count = 0;
   const auto print = [&](const kafka::Received& record) {
     if (count++ % interval != 0) return true;

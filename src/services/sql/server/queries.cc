@@ -56,6 +56,7 @@ class QueryRequest {
   QueryRequest(Session& session, const Statement& statement, const Json& body, ResultFormat format)
       : session_(session), backend_(session.backend), statement_(statement), body_(body), format_(format) {
     open_->query.statement = statement.text;
+    if (!session.user->is_anonymous()) open_->query.creator = session.user->principal();
     open_->owner = session.user->id();
     open_->exchange = session.exchange;
   }
@@ -71,6 +72,7 @@ class QueryRequest {
     const auto is_known = [&](const Relation& from) { return session_.engine().catalog().sources.contains(from.name); };
     if (!is_known(query.from) || !std::ranges::all_of(query.joins, is_known, &Join::right))
       HW_SQL_TRY(session_.refresh());
+    HW_SQL_TRY(session_.rights().check_names(statement_));
     HW_SQL_ASSIGN(const SourcePtr source, catalog().require_source(query.from.name, query.from.position));
     HW_SQL_TRY(require(*session_.user, Operation::read, source->topic));
     properties_ = session_.properties();
@@ -119,11 +121,11 @@ class QueryRequest {
 
   SqlResult<void> push() {
     HW_SQL_ASSIGN(const PlanPtr plan, plan_push_query(*statement_.query, catalog(), properties_));
-    HW_SQL_TRY(session_.require_reading(*plan));
+    HW_SQL_TRY(session_.rights().to_read(*plan));
     if (!open_->is_pull) open_->query.plan = plan;
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<void> {
-      const RegistryPtr& registry = backend_.settings.registry;
+      const RegistryPtr& registry = session_.registry;
       HW_SQL_ASSIGN(TopicReader reader, open_sources(*plan, properties_, *session_.clients, registry));
       Columns columns = plan->columns;
       for (Column& column : columns) column.role = ColumnRole::value;

@@ -83,8 +83,8 @@ class SqlService final : public services::Service {
     router.add("GET", "/info", [this](const Request&) { return info(); });
     router.add("GET", "/healthcheck", [this](const Request&) { return health(); }, {.access = http::Access::open});
     router.add("GET", "/v1/metadata", [this](const Request&) { return metadata(); });
-    router.add("GET", "/status", [this](const Request&) { return statuses(); });
-    router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request.parameter("id")); });
+    router.add("GET", "/status", [this](const Request& request) { return statuses(request); });
+    router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request); });
     router.add("GET", "/is_valid_property/{name}", [](const Request& request) {
       const auto rule = find_property(request.parameter("name"));
       return rule ? Response::json(200, (*rule)->is_per_query) : generic_error(rule.error());
@@ -124,16 +124,37 @@ class SqlService final : public services::Service {
                           Json::object({{"isHealthy", is_healthy}, {"details", details}, {"serverState", "READY"}}));
   }
 
-  Response statuses() const {
+  // The topics of a command that failed are unknown, so it is shown to those who may read the command topic.
+  SqlResult<std::deque<CommandOutcome>> visible_outcomes(const Request& request) const {
+    const services::UserPtr user = services::user_of(request);
+    std::deque<CommandOutcome> outcomes = backend_.commands.recent_outcomes();
+    std::set<std::string> topics;
+    for (const CommandOutcome& outcome : outcomes)
+      if (outcome.applied) topics.insert(outcome.applied->topics.begin(), outcome.applied->topics.end());
+    HW_SQL_ASSIGN(const std::set<std::string> visible, describable_topics(*user, {topics.begin(), topics.end()}));
+    HW_SQL_ASSIGN(const bool reads_commands,
+                  is_granted(require(*user, api::AclOperation::read, backend_.settings.command_topic())));
+    std::erase_if(outcomes, [&](const CommandOutcome& outcome) {
+      const auto is_hidden = [&](const std::string& topic) { return !visible.contains(topic); };
+      return outcome.applied ? std::ranges::any_of(outcome.applied->topics, is_hidden) : !reads_commands;
+    });
+    return outcomes;
+  }
+
+  Response statuses(const Request& request) const {
+    const auto outcomes = visible_outcomes(request);
+    if (!outcomes) return generic_error(outcomes.error());
     Json all = Json::object();
-    for (const CommandOutcome& outcome : backend_.commands.recent_outcomes())
-      all.set(outcome.id, outcome.applied ? "SUCCESS" : "ERROR");
+    for (const CommandOutcome& outcome : *outcomes) all.set(outcome.id, outcome.applied ? "SUCCESS" : "ERROR");
     return Response::json(200, Json::object({{"commandStatuses", all}}));
   }
 
-  Response status(const std::string& id) const {
+  Response status(const Request& request) const {
+    const auto outcomes = visible_outcomes(request);
+    if (!outcomes) return generic_error(outcomes.error());
+    const std::string& id = request.parameter("id");
     Response response = generic_error(404, "No recent command has that id.");
-    for (const CommandOutcome& outcome : backend_.commands.recent_outcomes()) {
+    for (const CommandOutcome& outcome : *outcomes) {
       std::string unquoted = outcome.id;
       std::erase(unquoted, '`');
       if (outcome.id != id && unquoted != id) continue;

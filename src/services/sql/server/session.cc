@@ -25,6 +25,7 @@ SqlResult<std::span<const Json::Member>> scalars_of(const Json& body, std::strin
 Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, const services::Context& context)
     : settings(std::move(read_settings)),
       clients(settings.client),
+      registry(settings.registry),
       peers(context.peer_client_options()),
       connect(settings.connect),
       processing_log(settings.processing_log, own_clients, context.log()),
@@ -36,7 +37,7 @@ Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, co
 SqlResult<Session> Session::open(Backend& backend, const http::ExchangePtr& exchange, const Json& body) {
   const services::UserPtr user = services::user_of(exchange->request());
   HW_SQL_ASSIGN(const ClientsPtr clients, backend.clients.of(*user));
-  Session session{backend, exchange, user, clients, backend.commands.state()};
+  Session session{backend, exchange, user, clients, backend.registry.for_user(user), backend.commands.state()};
   for (const char* name : {"streamsProperties", "properties"}) {
     HW_SQL_ASSIGN(const auto members, scalars_of(body, name));
     for (const auto& [key, value] : members)
@@ -76,29 +77,8 @@ http::Headers Session::forwarded_headers() const {
   return headers;
 }
 
-SqlResult<void> Session::require_reading(const Plan& plan) const {
-  for (const auto& [alias, source] : plan.analysis.sources)
-    HW_SQL_TRY(require(*user, api::AclOperation::read, source->topic));
-  return {};
-}
-
-SqlResult<void> Session::require_describing(const PersistentQuery& query) const {
-  for (const auto& [alias, source] : query.plan->analysis.sources)
-    HW_SQL_TRY(require(*user, api::AclOperation::describe, source->topic));
-  if (query.target) return require(*user, api::AclOperation::describe, query.target->topic);
-  return {};
-}
-
-SqlResult<std::vector<SourcePtr>> Session::visible_sources() const {
-  std::vector<std::string> topics;
-  for (const auto& [name, source] : engine().catalog().sources) topics.push_back(source->topic);
-  const auto allowed = user->may_each(api::AclOperation::describe, api::AclResource::topic, topics);
-  if (!allowed) return unavailable(allowed.error().text);
-  std::vector<SourcePtr> visible;
-  std::size_t index = 0;
-  for (const auto& [name, source] : engine().catalog().sources)
-    if ((*allowed)[index++]) visible.push_back(source);
-  return visible;
+SqlResult<void> Session::require_command_permission() const {
+  return require(*user, backend.settings.command_permission, backend.settings.command_topic());
 }
 
 SqlResult<Json> parse_body(std::string_view text) {

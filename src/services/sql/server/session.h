@@ -5,6 +5,8 @@
 #include "services/sql/runtime/persistent_queries.h"
 #include "services/sql/runtime/push_query.h"
 #include "services/sql/server/open_queries.h"
+#include "services/sql/server/registry_access.h"
+#include "services/sql/server/rights.h"
 #include "services/sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -15,6 +17,7 @@ struct Backend {
 
   const ServerSettings settings;
   ClientCache clients;
+  RegistryAccess registry;
   http::Client peers;
   http::Client connect;
   ProcessingLogWriter processing_log;
@@ -28,7 +31,8 @@ struct Session {
   Backend& backend;
   http::ExchangePtr exchange;
   services::UserPtr user;
-  ClientsPtr clients;  // with the user's credentials
+  ClientsPtr clients;    // with the user's credentials
+  RegistryPtr registry;  // with the user's rights
   LogStatePtr state;
   Properties overrides = {};
   Variables variables = {};
@@ -45,10 +49,10 @@ struct Session {
   // For calls to other services on the user's behalf.
   http::Headers forwarded_headers() const;
 
-  SqlResult<void> require_reading(const Plan& plan) const;
-  // Keeps the names whose topics the user may describe.
-  SqlResult<std::vector<SourcePtr>> visible_sources() const;
-  SqlResult<void> require_describing(const PersistentQuery& query) const;
+  // Valid until `state` changes.
+  Rights rights() const { return {*user, engine()}; }
+  // Every change of the catalog needs it.
+  SqlResult<void> require_command_permission() const;
 };
 
 // A request's body, which must be a JSON object.

@@ -25,10 +25,15 @@ SqlResult<Json> change_session(Session& session, const Statement& statement) {
   return Json();
 }
 
+// Before the row is encoded, which may register a schema.
+SqlResult<void> check_insert(const Session& session, const Statement& statement) {
+  HW_SQL_ASSIGN(const SourcePtr target, session.rights().require_source(statement.name, statement.position));
+  return check_may_insert(session, target->topic);
+}
+
 SqlResult<Json> insert_values(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const InsertedRecord record,
-                encode_insert(statement, session.engine().catalog(), session.backend.settings.registry));
-  HW_SQL_TRY(check_may_insert(session, record.topic));
+  HW_SQL_TRY(check_insert(session, statement));
+  HW_SQL_ASSIGN(const InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
   HW_SQL_ASSIGN(const ProducerPtr producer, session.clients->producer_for(record.topic));
   const auto delivered = producer->deliver(as_record(record));
   if (!delivered) return cluster_error("Cannot insert the row", delivered.error());
@@ -75,7 +80,7 @@ class Validator {
   explicit Validator(Session session)
       : session_(std::move(session)),
         state_(std::make_shared<LogState>(*session_.state)),
-        environment_(session_.clients->admin(), session_.backend.settings.registry) {
+        environment_(session_.clients->admin(), session_.registry) {
     session_.state = state_;
   }
 
@@ -87,8 +92,8 @@ class Validator {
     has_waited_ = has_waited_ || handler == assert_topic || handler == assert_schema;
     if (has_waited_) return {};
     if (handler == insert_values) {
-      HW_SQL_ASSIGN(const InsertedRow row, evaluate_insert(statement, state_->engine.catalog()));
-      return check_may_insert(session_, row.target->topic);
+      HW_SQL_TRY(check_insert(session_, statement));
+      HW_SQL_TRY(evaluate_insert(statement, state_->engine.catalog()));
     }
     if (handler != run_command) return {};
     HW_SQL_ASSIGN(const Applied applied, validate_command(session_, statement, state_->engine, environment_));
@@ -117,9 +122,7 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
     const SqlResult<Statement> statement = session.parse(text);
     return statement && is_command(statement->kind);
   };
-  if (std::ranges::none_of(texts, stores) ||
-      !require(*session.user, api::AclOperation::write, backend.settings.command_topic()))
-    return {};
+  if (std::ranges::none_of(texts, stores) || !session.require_command_permission()) return {};
   HW_SQL_TRY(backend.processing_log.ensure_topic());
   const std::string text = processing_log_statement(log.stream, log.topic);
   HW_SQL_ASSIGN(const Statement statement, parse_statement({text}));

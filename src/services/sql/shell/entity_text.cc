@@ -132,8 +132,12 @@ std::string source_text(const Json& source) {
 }
 
 std::string query_text(const Json& query) {
-  return facts(query,
-               {{"ID", "id"}, {"Type", "queryType"}, {"Status", "state"}, {"Sources", "sources"}, {"Sinks", "sinks"}}) +
+  return facts(query, {{"ID", "id"},
+                       {"Type", "queryType"},
+                       {"Status", "state"},
+                       {"Creator", "creator"},
+                       {"Sources", "sources"},
+                       {"Sinks", "sinks"}}) +
          fields_text(query["fields"]) +
          section("Statement", query["statementText"], block(query["statementText"].text())) +
          section("Execution plan", query["executionPlan"], block(query["executionPlan"].text())) +

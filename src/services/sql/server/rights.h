@@ -1,0 +1,49 @@
+// What a user may see and change in one state of the catalog (docs/sql-server.md). Calls may block.
+//
+// The engine knows no users, and its errors name other sources, their columns and queries. So check_names() comes
+// before the engine gets a statement.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/frame/user.h"
+#include "services/sql/engine/engine.h"
+
+namespace highwater::sql {
+
+// Turns a denial into false.
+SqlResult<bool> is_granted(const SqlResult<void>& checked);
+// Those of `topics` that the user may describe.
+SqlResult<std::set<std::string>> describable_topics(const services::User& user, const std::vector<std::string>& topics);
+
+class Rights {
+ public:
+  // Both outlive the object.
+  Rights(const services::User& user, const Engine& engine) : user_(user), engine_(engine) {}
+
+  SqlResult<std::vector<SourcePtr>> visible_sources() const;
+  // Suggests only visible names, and names no topic in a denial.
+  SqlResult<SourcePtr> require_source(const std::string& name, Position position) const;
+  // Fails unless the user may see the sources and the persistent query that the statement names.
+  SqlResult<void> check_names(const Statement& statement) const;
+
+  SqlResult<void> to_describe(const PersistentQuery& query) const;
+  SqlResult<void> to_read(const Plan& plan) const;
+  // To create or resume it.
+  SqlResult<void> to_run(const PersistentQuery& query) const;
+  // `kind` is TERMINATE, PAUSE or RESUME.
+  SqlResult<void> to_control(const PersistentQuery& query, StatementKind kind) const;
+  // For the existing sources and queries that a command changes. Call check_names() first.
+  SqlResult<void> to_change(const Statement& statement) const;
+
+ private:
+  SqlResult<void> check_query_id(const Statement& statement) const;
+  SqlResult<void> check_no_hidden_users(const Source& source) const;
+
+  const services::User& user_;
+  const Engine& engine_;
+};
+
+}  // namespace highwater::sql
