@@ -394,6 +394,16 @@ class SecureTest(unittest.TestCase):
             for path in ("/connectors?expand=info", "/connectors/source/config", "/connectors/source/tasks"):
                 self.assertIn(platform.auth[1], workers[0].get(path).text)
                 self.assertNotIn(platform.auth[1], reader.get(path).text)
+            origin = workers[1].url
+            urls = {"http.api.url": "/hook/hunter2?sig=hunter2,x&code=hunter2", "oauth2.token.url": "?hunter2"}
+            create(workers[0], "hook", {"connector.class": "HttpSink", "topics": "quiet", "batch.prefix": f"{origin}/hunter2, a://hunter2@b,c://d/",
+                                        "auth.type": "OAUTH2", "oauth2.client.id": "id", "oauth2.client.secret": "unused"}
+                   | {key: origin + target for key, target in urls.items()})
+            shown = reader.get("/connectors/hook/config").json()
+            self.assertEqual([shown[key] for key in (*urls, "batch.prefix")],
+                             [f"{origin}/[hidden]", f"{origin}?[hidden]", f"{origin}/[hidden], a://[hidden]@b,c://d/"])
+            self.assertNotIn("hunter2", reader.get("/connectors?expand=info&expand=status").text + reader.get("/connectors/hook/tasks").text)
+            self.assertIn("hunter2", workers[0].get("/connectors/hook/config").text)
             for response in (reader.delete("/connectors/sink"), reader.put("/connectors/sink/pause"), reader.put("/admin/loggers/root", {"level": "DEBUG"})):
                 self.assertEqual(response.status, 403)
             self.assertNotIn(platform.auth[1], workers[0].output + workers[1].output)
