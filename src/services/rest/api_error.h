@@ -20,6 +20,7 @@ enum class Code : int {
   too_large = 413,
   unsupported_media_type = 415,
   invalid_body = 422,
+  too_many_requests = 429,
   unavailable = 503,
   kafka_bad_request = 40002,
   unauthenticated = 40101,

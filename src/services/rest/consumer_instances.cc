@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <atomic>
 #include <random>
 #include <thread>
@@ -10,6 +11,7 @@
 
 #include "foundation/base/utf8.h"
 #include "io/linux/clock.h"
+#include "services/frame/cluster_user.h"
 
 namespace highwater::rest {
 namespace {
@@ -52,6 +54,8 @@ ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& cli
   idle_limit_ = Duration::from_ms(settings.integer("consumer.instance.timeout.ms", 300'000, 1));
   max_response_bytes_ = static_cast<std::size_t>(settings.integer("consumer.request.max.bytes", 64 << 20, 1));
   max_instances_ = static_cast<std::size_t>(settings.integer("highwater.rest.max.consumers", 1000));
+  max_instances_per_user_ = static_cast<std::size_t>(
+      settings.integer("highwater.rest.max.consumers.per.user", static_cast<std::int64_t>((max_instances_ + 1) / 2)));
   // consumer.request.timeout.ms is the proxy's key, not the client's request.timeout.ms.
   config_.erase("request.timeout.ms");
   if (const auto shared = context.client_config().find("request.timeout.ms"); shared != context.client_config().end())
@@ -89,6 +93,18 @@ Outcome<ConsumerPtr> ConsumerInstances::open(const http::Request& request, Field
   return std::make_shared<ConsumerInstance>(std::move(*consumer), options);
 }
 
+Outcome<void> ConsumerInstances::check_limits(const services::User& user) const {
+  const auto is_own = [&](const auto& each) { return each.second.principal == user.principal(); };
+  if (!user.is_anonymous() &&
+      std::cmp_greater_equal(std::ranges::count_if(instances_, is_own), max_instances_per_user_))
+    return refuse(Code::too_many_requests, fmt::format("{} has {} consumers (highwater.rest.max.consumers.per.user).",
+                                                       user.principal(), max_instances_per_user_));
+  if (instances_.size() >= max_instances_)
+    return refuse(Code::unavailable,
+                  fmt::format("There are {} consumers (highwater.rest.max.consumers).", max_instances_));
+  return {};
+}
+
 Outcome<std::string> ConsumerInstances::create(const http::Request& request, const Json& body) {
   Fields fields(body,
                 {"id", "name", "format", "auto.offset.reset", "auto.commit.enable", "fetch.min.bytes",
@@ -97,16 +113,19 @@ Outcome<std::string> ConsumerInstances::create(const http::Request& request, con
   const std::string name = fields.text("id").value_or(fields.text("name").value_or(name_prefix_ + random_suffix()));
   if (name.empty() || name.size() > max_consumer_name_bytes) fields.reject("name", "must have 1 to 255 bytes");
   const std::string& group = request.parameter("group");
-  const Key key{services::user_of(request)->id(), group, name};
+  const services::UserPtr user = services::user_of(request);
+  const services::Permission permission{api::AclOperation::read, api::AclResource::group, group};
+  const Result<bool> allowed = user->may(permission);
+  if (!allowed) return refuse(Code::unavailable, allowed.error().text);
+  if (!*allowed) return refuse(Code::unauthorized, services::denial_message(*user, permission));
+  const Key key{user->id(), group, name};
   const auto consumer = open(request, fields);
   if (!consumer) return refuse(consumer.error());
   const std::lock_guard lock(mutex_);
   if (instances_.contains(key))
     return refuse(Code::consumer_exists, fmt::format("Group '{}' already has a consumer '{}'.", group, name));
-  if (instances_.size() >= max_instances_)
-    return refuse(Code::unavailable,
-                  fmt::format("There are {} consumers (highwater.rest.max.consumers).", max_instances_));
-  instances_.emplace(key, Entry{*consumer, io::read_monotonic()});
+  if (const auto fits = check_limits(*user); !fits) return refuse(fits.error());
+  instances_.emplace(key, Entry{*consumer, io::read_monotonic(), user->principal()});
   return name;
 }
 

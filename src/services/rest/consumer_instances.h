@@ -42,7 +42,9 @@ class ConsumerInstances {
   struct Entry {
     ConsumerPtr consumer;
     Instant last_used;
+    std::string principal;  // the same for all tokens of a user
   };
+  Outcome<void> check_limits(const services::User& user) const;  // needs the lock
   Outcome<ConsumerPtr> open(const http::Request& request, Fields& fields);
 
   ClientPool& clients_;
@@ -53,6 +55,7 @@ class ConsumerInstances {
   Duration idle_limit_;
   std::size_t max_response_bytes_;
   std::size_t max_instances_;
+  std::size_t max_instances_per_user_;
   std::atomic<std::uint64_t> consumed_records_ = 0;
   std::mutex mutex_;
   std::map<Key, Entry> instances_;
