@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 #include <openssl/pem.h>
 
+#include "io/tls/legacy_ciphers.h"
 #include "io/tls/store_formats.h"
 
 namespace highwater::io::tls {
@@ -39,6 +40,18 @@ StoreResult<std::vector<std::string>> pem_blocks(std::string_view text, std::str
   return blocks;
 }
 
+// The cipher in the header of a traditional encrypted key, if OpenSSL has retired it. Java reads no such key.
+std::string retired_cipher(std::string_view block) {
+  constexpr std::string_view header = "DEK-Info: ";
+  const std::size_t at = block.find(header);
+  if (at == std::string_view::npos) return {};
+  block.remove_prefix(at + header.size());
+  const std::string name(block.substr(0, block.find(',')));
+  const bool is_retired = EVP_get_cipherbyname(name.c_str()) != nullptr &&
+                          owned(EVP_CIPHER_fetch(nullptr, name.c_str(), nullptr), EVP_CIPHER_free) == nullptr;
+  return is_retired ? name : "";
+}
+
 }  // namespace
 
 StoreResult<std::vector<Certificate>> parse_pem_certificates(std::string_view text) {
@@ -59,6 +72,15 @@ StoreResult<PrivateKey> parse_pem_key(std::string_view text, std::string passwor
   if (!blocks) return std::unexpected(blocks.error());
   if (blocks->size() != 1)
     return bad_content(fmt::format("it must contain one private key, but has {}", blocks->size()));
+  if (blocks->front().starts_with("-----BEGIN ENCRYPTED PRIVATE KEY")) {
+    const auto encrypted = owned(
+        PEM_read_bio_PKCS8(memory_reader(blocks->front()).get(), nullptr, nullptr, password.data()), X509_SIG_free);
+    if (encrypted == nullptr) return bad_content("the private key is damaged");
+    return decrypt_key(*encrypted, password);
+  }
+  if (const std::string cipher = retired_cipher(blocks->front()); !cipher.empty())
+    return bad_content(
+        fmt::format("the cipher {} is not supported in this format; convert the key to PKCS #8", cipher));
   PrivateKey key(PEM_read_bio_PrivateKey(memory_reader(blocks->front()).get(), nullptr, nullptr, password.data()));
   if (key != nullptr) return key;
   if (blocks->front().contains("ENCRYPTED")) return bad_password(StoreError::Cause::key_password);

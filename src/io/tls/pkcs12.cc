@@ -1,11 +1,11 @@
 // PKCS12 as Java reads it. PKCS12_parse is not enough: a key may have a password of its own, there may be several keys,
 // and the issuers in a key's chain are not trusted.
 #include <openssl/pkcs12.h>
-#include <openssl/provider.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
 
+#include "io/tls/legacy_ciphers.h"
 #include "io/tls/store_formats.h"
 
 namespace highwater::io::tls {
@@ -34,11 +34,7 @@ Bags* decrypt_bags(const PKCS7& safe, const std::string& password) {
                                                          content.enc_data, 1, library, nullptr));
   };
   if (Bags* bags = decrypt(nullptr)) return bags;
-  // Old Java encrypts certificates with RC2-40. A private library context keeps that cipher out of the process.
-  const auto library = owned(OSSL_LIB_CTX_new(), OSSL_LIB_CTX_free);
-  const auto standard = owned(OSSL_PROVIDER_load(library.get(), "default"), OSSL_PROVIDER_unload);
-  const auto legacy = owned(OSSL_PROVIDER_load(library.get(), "legacy"), OSSL_PROVIDER_unload);
-  return decrypt(library.get());
+  return decrypt(legacy_library().get());  // old Java encrypts certificates with RC2-40
 }
 
 bool is_java_entry(const PKCS12_SAFEBAG* bag) {
@@ -60,11 +56,9 @@ StoreResult<void> read_bag(const PKCS12_SAFEBAG* bag, const StoreAccess& access,
   if (type == NID_keyBag) {
     content.keys.emplace_back(EVP_PKCS82PKEY(PKCS12_SAFEBAG_get0_p8inf(bag)));
   } else {
-    const std::string& password = access.key_password;
-    const auto info =
-        owned(PKCS12_decrypt_skey(bag, password.c_str(), static_cast<int>(password.size())), PKCS8_PRIV_KEY_INFO_free);
-    if (info == nullptr) return bad_password(StoreError::Cause::key_password);
-    content.keys.emplace_back(EVP_PKCS82PKEY(info.get()));
+    auto key = decrypt_key(*PKCS12_SAFEBAG_get0_pkcs8(bag), access.key_password);
+    if (!key) return std::unexpected(key.error());
+    content.keys.push_back(std::move(*key));
   }
   if (content.keys.back() == nullptr) return bad_content("a private key has an unsupported type");
   return {};

@@ -38,6 +38,15 @@ TEST_CASE("every key store format works with every trust store format") {
   }
 }
 
+TEST_CASE("keys with legacy ciphers load, and only a wrong password is called one") {
+  for (const char* keys : {"PBE-MD5-DES.pem", "PBE-SHA1-RC4-128.pem"}) {
+    CHECK(load_error(keys, {}) == "");
+    CHECK(load_error(keys, {{"ssl.key.password", "wrong"}}).contains("ssl.key.password is incorrect"));
+  }
+  CHECK(load_error("rc2_key.p12", {{"ssl.key.password", "store-secret"}}) == "");
+  CHECK(load_error("traditional_des.pem", {}).contains("the cipher DES-CBC is not supported"));
+}
+
 TEST_CASE("the issuer in a key's chain is sent but not trusted") {
   for (const char* name : {"keystore.jks", "keystore.p12", "legacy.p12"}) {
     Properties config = key_store_at(name);
