@@ -112,6 +112,40 @@ class OAuth(SaslTest):
         self.start(MECHANISMS | {"OAUTHBEARER": authority.pem_settings()}, self.provider.broker_settings())
         self.assertEqual(self.user_of(self.client(**authority.pem_settings())), "User:ann")
 
+    def test_https_presents_the_key_store_and_can_skip_the_host_name(self):
+        authority = Authority(f"{self.folder}/ca")
+        self.provider = OAuthProvider(self.key, authority.issue("/CN=provider", "DNS:provider.test"), authority.certificate)
+        self.addCleanup(self.provider.close)
+        stores, any_name = authority.pem_settings(authority.issue("/CN=kafka")), {"ssl.endpoint.identification.algorithm": ""}
+        settings = self.provider.broker_settings()
+        self.start_fails(MECHANISMS | {"OAUTHBEARER": stores}, settings, KEYS_URL, "subject name")
+        self.start_fails(MECHANISMS | {"OAUTHBEARER": authority.pem_settings() | any_name}, settings, KEYS_URL)
+        self.start(MECHANISMS | {"OAUTHBEARER": stores | any_name}, settings)
+        self.assertEqual(self.user_of(self.client(**stores | any_name)), "User:ann")
+
+    def test_tokens_signed_by_eddsa_log_in(self):
+        keys = [SigningKey(self.folder, curve, curve) for curve in ("Ed25519", "Ed448")]
+        self.provider.keys += keys
+        self.start(MECHANISMS, self.settings)
+        claims = self.provider.claims("ann")
+        stranger = SigningKey(self.folder, "stranger", "Ed25519")
+        for key in keys:
+            header, payload, signature = key.sign(claims).split(".")
+            self.assertTrue(self.accepts(f"{header}.{payload}.{signature}"))
+            for bad in (f"{header}.{self.provider.token('node').split('.')[1]}.{signature}", f"{header}.{payload}.{signature[:40]}",
+                        key.sign(claims, alg="ES256"), key.sign(claims, kid="first"), stranger.sign(claims, kid=key.header["kid"])):
+                self.assertFalse(self.accepts(bad))
+
+    def test_an_unverified_audience_or_issuer_must_be_allowed(self):
+        allowed = {f"sasl.oauthbearer.allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
+        for name, claim, other in (("audience", "aud", "iss"), ("issuer", "iss", "aud")):
+            node = self.start(MECHANISMS, self.settings | allowed | {f"sasl.oauthbearer.expected.{name}": None})
+            node.wait_for(f"accepts tokens with any {name}")
+            self.assertTrue(self.accepts(self.provider.token("ann", **{claim: None})))
+            self.assertFalse(self.accepts(self.provider.token("ann", **{other: None})), "an expected value is still checked")
+            self.assertNotIn("not known", node.output)
+            self.assertEqual(node.stop(), 0)
+
     def test_nodes_and_clients_replace_expiring_tokens(self):
         self.provider.lifetime = 5
         own = {"OAUTHBEARER": {"clientId": "node", "clientSecret": "node-secret"}}

@@ -96,7 +96,7 @@ def openssl(*arguments: str, data: bytes = b"") -> bytes:
 
 
 class SigningKey:
-    """For RS256 or ES256."""
+    """For RS256, ES256, or EdDSA with the curve Ed25519 or Ed448."""
 
     def __init__(self, folder: str, name: str, algorithm: str = "ES256") -> None:
         self.path = os.path.join(folder, f"{name}.key")
@@ -105,6 +105,11 @@ class SigningKey:
             openssl("genrsa", "-out", self.path, "2048")
             modulus = bytes.fromhex(openssl("rsa", "-in", self.path, "-noout", "-modulus").decode().split("=")[1])
             self.jwk = self.header | {"kty": "RSA", "e": "AQAB", "n": base64url(modulus)}
+        elif algorithm.startswith("Ed"):
+            openssl("genpkey", "-algorithm", algorithm, "-out", self.path)
+            self.header["alg"] = "EdDSA"
+            point = openssl("pkey", "-in", self.path, "-pubout", "-outform", "DER")[12:]
+            self.jwk = self.header | {"kty": "OKP", "crv": algorithm, "x": base64url(point)}
         else:
             openssl("ecparam", "-genkey", "-name", "prime256v1", "-out", self.path)
             point = openssl("pkey", "-in", self.path, "-pubout", "-outform", "DER")[-64:]
@@ -112,6 +117,9 @@ class SigningKey:
 
     def sign(self, claims: dict[str, Any], **header: Any) -> str:
         text = ".".join(base64url(json.dumps(part).encode()) for part in (self.header | header, claims))
+        if self.jwk["kty"] == "OKP":  # OpenSSL signs only a file in one step
+            Path(self.path + ".text").write_text(text, encoding="ascii")
+            return f"{text}.{base64url(openssl('pkeyutl', '-sign', '-rawin', '-inkey', self.path, '-in', self.path + '.text'))}"
         signature = openssl("dgst", "-sha256", "-sign", self.path, data=text.encode())
         if self.jwk["kty"] == "EC":  # from two DER integers to two of 32 bytes
             end = 4 + signature[3]
@@ -133,11 +141,14 @@ class OAuthProvider(http.server.ThreadingHTTPServer):
     """Serves its key set at /keys, and at /token a token to each client whose secret is its id plus "-secret", and to the
     subject of an assertion that one of `client_keys` has signed."""
 
-    def __init__(self, key: SigningKey, certificate: str = "") -> None:
+    def __init__(self, key: SigningKey, certificate: str = "", client_authority: str = "") -> None:
         super().__init__(("127.0.0.1", 0), ProviderHandler)
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificate)
+            if client_authority:
+                context.verify_mode = ssl.CERT_REQUIRED
+                context.load_verify_locations(client_authority)
             self.socket = context.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server_address[1]}"
         self.keys = [key]

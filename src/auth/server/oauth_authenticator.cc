@@ -1,4 +1,8 @@
 // OAUTHBEARER. Unlike Apache Kafka, it accepts unsigned tokens only when their handler class is configured by name.
+#include <fmt/core.h>
+
+#include <utility>
+
 #include "auth/server/authenticator.h"
 #include "auth/server/key_source.h"
 #include "foundation/base/whole_number.h"
@@ -29,7 +33,7 @@ class OAuthAuthenticator final : public Authenticator {
         case sasl::Signature::unknown_key:
           co_return failure("the token's key is not in the key set");
         case sasl::Signature::forbidden_algorithm:
-          co_return failure("the token is not signed with an RS, PS or ES algorithm");
+          co_return failure("the token is not signed with an RS, PS, ES or EdDSA algorithm");
       }
     }
     co_return sasl::check_claims(token, rules_, reactor.wall_now());
@@ -95,10 +99,15 @@ AuthenticatorResult oauth_authenticator(const SaslSettings& settings, const Logg
   sasl::ClaimRules rules;
   rules.issuer = settings.text("sasl.oauthbearer.expected.issuer");
   rules.audiences = split_list(settings.text("sasl.oauthbearer.expected.audience"));
-  if (rules.issuer.empty() || rules.audiences.empty()) {
-    return failure(
-        "OAUTHBEARER needs sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience; without "
-        "them, a token for any other service of the provider would be accepted");
+  for (const auto& [claim, is_set] :
+       {std::pair{"issuer", !rules.issuer.empty()}, std::pair{"audience", !rules.audiences.empty()}}) {
+    if (is_set) continue;
+    if (sasl::lower_case(settings.text(fmt::format("sasl.oauthbearer.allow.unverified.{}", claim))) != "true")
+      return failure(fmt::format(
+          "OAUTHBEARER needs sasl.oauthbearer.expected.{0}; without it, a token that was issued for another "
+          "service might be accepted. To allow that, set sasl.oauthbearer.allow.unverified.{0}=true",
+          claim));
+    log.warn("OAUTHBEARER accepts tokens with any {0}, because sasl.oauthbearer.expected.{0} is not set", claim);
   }
   rules.subject_claim = settings.text("sasl.oauthbearer.sub.claim.name", "sub");
   rules.clock_skew_ms = static_cast<std::int64_t>(settings.number("sasl.oauthbearer.clock.skew.seconds") * 1000);

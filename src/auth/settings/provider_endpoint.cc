@@ -1,27 +1,26 @@
 #include "auth/settings/provider_endpoint.h"
 
-#include <openssl/pem.h>
-
 #include <algorithm>
 
 #include "io/linux/identity/local_sources.h"
-#include "io/tls/stores.h"
+#include "io/tls/client_pem.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {
 
-Result<std::string> trusted_authorities(const sasl::LoginModule& entry) {
+bool is_supported_tls_option(std::string_view name) {
+  return name.starts_with("ssl.truststore.") || name.starts_with("ssl.keystore.") || name == "ssl.key.password" ||
+         name == "ssl.endpoint.identification.algorithm" || name == "ssl.protocol";
+}
+
+Result<io::tls::ClientPem> load_tls_options(const sasl::LoginModule& entry) {
   for (const auto& [name, value] : entry.options)
-    if (name.starts_with("ssl.") && !name.starts_with("ssl.truststore.") && name != "ssl.protocol")
-      return failure("the option " + name + " is not supported; only ssl.truststore.* applies to the OAuth provider");
-  const auto store = io::tls::load_stores(io::tls::Settings(entry.options));
-  if (!store) return std::unexpected(store.error());
-  if (store->trusted.empty()) return "";
-  const io::tls::Bio pem = io::tls::memory_writer();
-  for (const io::tls::Certificate& certificate : store->trusted)
-    if (PEM_write_bio_X509(pem.get(), certificate.get()) != 1) return failure(io::tls::take_error());
-  return io::tls::written_text(pem);
+    if (name.starts_with("ssl.") && !is_supported_tls_option(name))
+      return failure("the option " + name +
+                     " is not supported; only the stores and ssl.endpoint.identification.algorithm apply to the OAuth "
+                     "provider");
+  return io::tls::load_client_pem(io::tls::Settings(entry.options));
 }
 
 }  // namespace
@@ -39,11 +38,14 @@ Result<ProviderEndpoint> ProviderEndpoint::read(const SaslSettings& settings, st
   }
   if (!url.starts_with("https://") && !url.starts_with("http://"))
     return failure(endpoint.key + " must be a URL that starts with https://, http:// or file:");
-  auto trusted = trusted_authorities(settings.login_module());
-  if (!trusted) return settings.jaas_failure(trusted.error().text);
+  const auto tls = load_tls_options(settings.login_module());
+  if (!tls) return settings.jaas_failure(tls.error().text);
   endpoint.request.url = url;
   endpoint.request.headers = {"Accept: application/json"};
-  endpoint.request.trusted_pem = std::move(*trusted);
+  endpoint.request.trusted_pem = tls->trusted;
+  endpoint.request.certificate_pem = tls->certificate;
+  endpoint.request.key_pem = tls->key;
+  endpoint.request.checks_host_name = tls->checks_host_name;
   endpoint.request.connect_timeout = settings.milliseconds("sasl.login.connect.timeout.ms");
   endpoint.request.timeout = endpoint.request.connect_timeout + settings.milliseconds("sasl.login.read.timeout.ms");
   return endpoint;

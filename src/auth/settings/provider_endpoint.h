@@ -16,7 +16,7 @@ struct ProviderEndpoint {
   std::string file;  // of a file URL
   io::HttpRequest request;
 
-  // The login module's ssl.truststore.* options say whom HTTPS trusts.
+  // The login module's ssl.* options give the stores for HTTPS.
   static Result<ProviderEndpoint> read(const SaslSettings& settings, std::string_view key);
 
   // Blocks. A file's content has the status 200.

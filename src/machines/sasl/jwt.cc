@@ -3,6 +3,7 @@
 #include <cjose/cjose.h>
 #include <fmt/core.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 
 #include <algorithm>
 #include <array>
@@ -20,8 +21,8 @@ using Json = nlohmann::json;
 
 constexpr std::size_t keys_max = 1000;
 constexpr std::size_t rsa_bits_min = 2048;
-constexpr std::array<std::string_view, 9> signature_algorithms = {"RS256", "RS384", "RS512", "PS256", "PS384",
-                                                                  "PS512", "ES256", "ES384", "ES512"};
+constexpr std::array<std::string_view, 10> signature_algorithms = {"RS256", "RS384", "RS512", "PS256", "PS384",
+                                                                   "PS512", "ES256", "ES384", "ES512", "EdDSA"};
 
 // Malformed text gives a value without members.
 Json parse_json(std::string_view text) { return Json::parse(text, nullptr, false); }
@@ -77,6 +78,30 @@ Result<WallTime> check_times(const Json& claims, std::int64_t skew_ms, WallTime 
   return WallTime{*expires > now.ms ? *expires : *expires + skew_ms};
 }
 
+const unsigned char* bytes_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
+
+// Null for the curves X25519 and X448, which do not sign, and for a malformed key.
+std::shared_ptr<EVP_PKEY> edwards_key(const Json& entry) {
+  const std::string curve = string_member(entry, "crv");
+  const auto point = crypto::decode_base64url(string_member(entry, "x"));
+  if (!point || (curve != "Ed25519" && curve != "Ed448")) return nullptr;
+  EVP_PKEY* key = EVP_PKEY_new_raw_public_key(curve == "Ed448" ? EVP_PKEY_ED448 : EVP_PKEY_ED25519, nullptr,
+                                              bytes_of(*point), point->size());
+  ERR_clear_error();
+  return {key, EVP_PKEY_free};
+}
+
+bool has_edwards_signature(std::string_view token, EVP_PKEY* key) {
+  const std::string_view text = token.substr(0, token.rfind('.'));
+  const std::string signature = crypto::decode_base64url(token.substr(text.size() + 1)).value_or("");
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  const bool valid =
+      context != nullptr && EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key) == 1 &&
+      EVP_DigestVerify(context.get(), bytes_of(signature), signature.size(), bytes_of(text), text.size()) == 1;
+  ERR_clear_error();
+  return valid;
+}
+
 }  // namespace
 
 struct KeySet::Key {
@@ -84,12 +109,15 @@ struct KeySet::Key {
   std::string type;
   std::string algorithm;  // empty: any of its type
   std::shared_ptr<cjose_jwk_t> jwk;
+  std::shared_ptr<EVP_PKEY> edwards;  // instead of `jwk`
 
   bool fits(std::string_view wanted) const {
-    return (algorithm.empty() || algorithm == wanted) && (type == "EC") == wanted.starts_with("ES");
+    const std::string_view wanted_type = wanted == "EdDSA" ? "OKP" : wanted.starts_with("ES") ? "EC" : "RSA";
+    return (algorithm.empty() || algorithm == wanted) && type == wanted_type;
   }
 
   bool has_signed(std::string_view token) const {
+    if (edwards != nullptr) return has_edwards_signature(token, edwards.get());
     cjose_err error{};
     const std::unique_ptr<cjose_jws_t, decltype(&cjose_jws_release)> jws(
         cjose_jws_import(token.data(), token.size(), &error), cjose_jws_release);
@@ -101,9 +129,13 @@ struct KeySet::Key {
   // Returns null if the key is unusable.
   static std::shared_ptr<const Key> from(const Json& entry) {
     Key key{string_member(entry, "kid"), string_member(entry, "kty"), string_member(entry, "alg"), nullptr};
+    if (entry.contains("use") && string_member(entry, "use") != "sig") return nullptr;
+    if (key.type == "OKP") {
+      key.edwards = edwards_key(entry);
+      return key.edwards == nullptr ? nullptr : std::make_shared<const Key>(std::move(key));
+    }
     const bool is_rsa = key.type == "RSA";
-    if ((!is_rsa && key.type != "EC") || (entry.contains("use") && string_member(entry, "use") != "sig"))
-      return nullptr;
+    if (!is_rsa && key.type != "EC") return nullptr;
     Json public_part;
     for (const std::string_view member : split(is_rsa ? "kty n e" : "kty crv x y", ' ')) {
       const std::string name(member);
@@ -131,7 +163,7 @@ Result<KeySet> KeySet::parse(std::string_view json) {
   KeySet set;
   for (const Json& entry : *entries)
     if (auto key = Key::from(entry)) set.keys_.push_back(std::move(key));
-  if (set.keys_.empty()) return failure("no signature key of type EC, or RSA with at least 2048 bits");
+  if (set.keys_.empty()) return failure("no signature key of type EC, Ed25519, Ed448, or RSA with at least 2048 bits");
   return set;
 }
 

@@ -1,5 +1,6 @@
-// JSON Web Tokens (RFC 7519) and the JSON of an OAuth provider. cjose verifies signatures. Only asymmetric algorithms
-// are accepted, and keys come only from the key set: jku, jwk and x5u in a token's header are never followed.
+// JSON Web Tokens (RFC 7519) and the JSON of an OAuth provider. cjose verifies signatures, and OpenSSL those of EdDSA
+// (RFC 8037). Only asymmetric algorithms are accepted, and keys come only from the key set: jku, jwk and x5u in a
+// token's header are never followed.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +20,8 @@ enum class Signature : std::uint8_t { valid, invalid, unknown_key, forbidden_alg
 // The public keys of a provider (RFC 7517). Immutable.
 class KeySet {
  public:
-  // Skips keys that are not for signatures, of other types than RSA and EC, or RSA keys below 2048 bits. Fails if none
-  // is left.
+  // Skips keys that are not for signatures, of other types than RSA, EC, Ed25519 and Ed448, or RSA keys below 2048
+  // bits. Fails if none is left.
   static Result<KeySet> parse(std::string_view json);
 
   Signature verify(std::string_view token) const;

@@ -66,11 +66,15 @@ Result<HttpResponse> send_http_request(const HttpRequest& request, const std::at
   set(CURLOPT_XFERINFOFUNCTION, &poll_cancelled);
   set(CURLOPT_XFERINFODATA, &cancelled);
   if (request.form) set(CURLOPT_POSTFIELDS, request.form->c_str());
-  if (!request.trusted_pem.empty()) {
-    curl_blob blob{const_cast<char*>(request.trusted_pem.data()), request.trusted_pem.size(), CURL_BLOB_COPY};
-    set(CURLOPT_CAINFO_BLOB, &blob);
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-  }
+  const auto set_pem = [&](CURLoption option, const std::string& pem) {
+    curl_blob blob{const_cast<char*>(pem.data()), pem.size(), CURL_BLOB_COPY};
+    if (!pem.empty()) set(option, &blob);
+  };
+  set_pem(CURLOPT_CAINFO_BLOB, request.trusted_pem);
+  if (!request.trusted_pem.empty()) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  set_pem(CURLOPT_SSLCERT_BLOB, request.certificate_pem);
+  set_pem(CURLOPT_SSLKEY_BLOB, request.key_pem);
+  set(CURLOPT_SSL_VERIFYHOST, request.checks_host_name ? 2L : 0L);
   if (code == CURLE_OK) code = curl.curl_easy_perform(handle.get());
   if (code == CURLE_WRITE_ERROR) return failure("the response is larger than 4 MiB");
   if (code != CURLE_OK) return failure(error[0] != '\0' ? error.data() : curl.curl_easy_strerror(code));

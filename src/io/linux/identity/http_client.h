@@ -17,6 +17,9 @@ struct HttpRequest {
   std::vector<std::string> headers;  // "Name: value"
   std::optional<std::string> form;   // URL-encoded; makes the request a POST
   std::string trusted_pem;           // empty: the system's authorities
+  std::string certificate_pem;       // empty: none is presented
+  std::string key_pem;
+  bool checks_host_name = true;
   Duration connect_timeout = Duration::from_seconds(5);
   Duration timeout = Duration::from_seconds(5);  // of the whole request
 };
