@@ -44,6 +44,7 @@ highwater_room(io/sim DEPS foundation/base io LIBRARIES PkgConfig::XXHASH)
 highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/messages io io/tls TEST_DEPS io/sim)
 highwater_room(io/linux DEPS foundation/base io LIBRARIES PkgConfig::URING Threads::Threads)
 highwater_room(io/linux/identity DEPS foundation/base io LIBRARIES Threads::Threads ${CMAKE_DL_LIBS} TEST_DEPS io/linux)
+highwater_room(auth/providers DEPS foundation/base foundation/regex machines/sasl io/linux/identity)
 highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/identity)
 highwater_room(auth/client DEPS foundation/crypto foundation/json machines/sasl io io/tls io/linux/identity auth/settings)
 highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity auth/settings)
@@ -97,8 +98,8 @@ highwater_room(server/handlers DEPS foundation/base foundation/compress foundati
   HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
-highwater_room(node/config DEPS foundation/base machines/configs)
-highwater_room(client/cluster DEPS auth/client foundation/base foundation/wire protocol/api protocol/messages io link TEST_DEPS io/sim)
+highwater_room(node/config DEPS foundation/base machines/configs auth/providers)
+highwater_room(client/cluster DEPS auth/client foundation/base foundation/wire protocol/api protocol/messages io link auth/providers TEST_DEPS io/sim)
 
 highwater_room(client/producer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
 
@@ -186,7 +187,7 @@ if(NOT HIGHWATER_SANITIZE)
 endif()
 
 highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
-  foundation/json foundation/regex machines/liveness machines/sasl io/tls node/config tools/frame)
+  foundation/json foundation/regex machines/liveness machines/sasl io/tls auth/providers node/config tools/frame)
 
 # The services and their libraries list their modules beside the code.
 file(GLOB module_lists CONFIGURE_DEPENDS */modules.cmake */*/modules.cmake)

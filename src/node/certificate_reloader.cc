@@ -7,6 +7,7 @@
 #include "io/on_worker.h"
 #include "io/tls/session.h"
 #include "machines/configs/dynamic_broker.h"
+#include "node/dynamic_references.h"
 #include "node/listener_tls.h"
 
 namespace highwater::node {
@@ -18,27 +19,45 @@ constexpr Duration expiry_notice = expiry_check_interval * 24 * 14;
 
 struct ReloadJob {
   std::shared_ptr<ListenerTls> listener;
-  Properties config;
+  Properties file, all_brokers, this_broker;
   ListenerTls::Phase phase = ListenerTls::Phase::starting;
   WallTime now;
   Result<ListenerTls::Reload> result;
 
-  void run() { result = listener->reload(config, phase, now); }
+  void run() { result = reload(); }
+
+  Result<ListenerTls::Reload> reload() const {
+    const auto config = resolve_listener_config({file, all_brokers, this_broker}, listener->name());
+    if (!config) return std::unexpected(config.error());
+    auto reloaded = listener->reload(config->values, phase, now);
+    if (!reloaded) return std::unexpected(config->without_secrets(reloaded.error()));
+    return reloaded;
+  }
 };
 
-Properties dynamic_config(const configs::BrokerSettings& settings, const metadata::MetadataImage& image) {
+std::shared_ptr<ReloadJob> reload_job(std::shared_ptr<ListenerTls> listener, const configs::BrokerSettings& settings,
+                                      const metadata::MetadataImage& image, WallTime now) {
   constexpr auto broker = metadata::ResourceType::broker;
-  return configs::effective_broker_configs(
-      {settings.text, image.configs(broker, ""), image.configs(broker, std::to_string(settings.node_id))});
+  return std::make_shared<ReloadJob>(ReloadJob{.listener = std::move(listener),
+                                               .file = settings.text,
+                                               .all_brokers = image.configs(broker, ""),
+                                               .this_broker = image.configs(broker, std::to_string(settings.node_id)),
+                                               .now = now});
 }
 
 // Only the node's own identity falls back. The file's trust settings might admit clients that were locked out since.
-Properties with_key_store_of(const Properties& file, Properties config) {
-  std::erase_if(config, [](const auto& entry) {
+void remove_key_stores(Properties& dynamic) {
+  std::erase_if(dynamic, [](const auto& entry) {
     return entry.first.contains("ssl.keystore.") || entry.first.ends_with("ssl.key.password");
   });
-  config.insert(file.begin(), file.end());
-  return config;
+}
+
+Result<void> validate_listener(const ListenerTls& listener, const configs::BrokerLayers& layers, WallTime now) {
+  const auto config = resolve_listener_config(layers, listener.name());
+  if (!config) return std::unexpected(config.error());
+  const auto valid = listener.validate(config->values, now);
+  if (!valid) return std::unexpected(config->without_secrets(valid.error()));
+  return {};
 }
 
 }  // namespace
@@ -63,11 +82,8 @@ io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
 }
 
 io::Task<Result<void>> CertificateReloader::reload(Watched& watched, const metadata::ImageHandle& image) {
-  const auto job = std::make_shared<ReloadJob>();
-  job->listener = watched.listener;
-  job->config = dynamic_config(settings_, *image);
+  const auto job = reload_job(watched.listener, settings_, *image, reactor_.wall_now());
   if (serving_) job->phase = ListenerTls::Phase::serving;
-  job->now = reactor_.wall_now();
   co_await io::on_worker(reactor_, job, &ReloadJob::run);
   if (!job->result) co_return failure(printable(job->result.error().text));
   if (*job->result == ListenerTls::Reload::replaced) {
@@ -85,10 +101,8 @@ io::Task<Result<void>> CertificateReloader::finish_start(const metadata::ImageHa
     const Result<void> reloaded = co_await reload(watched, image);
     if (!reloaded) {
       // Correcting a dynamic setting needs a running controller, which may be this node.
-      const auto job = std::make_shared<ReloadJob>();
-      job->listener = watched.listener;
-      job->config = with_key_store_of(settings_.text, dynamic_config(settings_, *image));
-      job->now = reactor_.wall_now();
+      const auto job = reload_job(watched.listener, settings_, *image, reactor_.wall_now());
+      remove_key_stores(job->this_broker);
       co_await io::on_worker(reactor_, job, &ReloadJob::run);
       if (!job->result)
         co_return failure(fmt::format("dynamic configuration of listener {}: {}", listener.name(),
@@ -128,7 +142,7 @@ Result<void> CertificateReloader::validate(const configs::BrokerLayers& current,
     // Setting the same path again is Kafka's way to ask for a reload, so equal values are validated too.
     const bool has_dynamic_keys = listener.settings_from(proposed) != listener.settings_from({});
     if (!has_dynamic_keys && listener.settings_from(before) == listener.settings_from(after)) continue;
-    if (const auto valid = listener.validate(after, now); !valid)
+    if (const auto valid = validate_listener(listener, {current.file, current.all_brokers, proposed}, now); !valid)
       return failure(fmt::format("Invalid TLS configuration for listener {}: {}", listener.name(), valid.error().text));
   }
   return {};

@@ -279,6 +279,7 @@ class WorkerTest(unittest.TestCase):
         self.assertEqual(validated.json()["error_count"], 1)
         self.assert_refused(self.sink | {"topics": f"${{file:{shutil.copy(store, self.files)}:topic}}"}, "allowed.paths")
         self.assert_refused(self.sink | {"topics": "${env:PATH}"}, "allowlist.pattern")
+        self.assert_refused(self.sink | {"consumer.override.config.providers": "env"}, "can declare config providers")
         self.assert_refused(self.sink | {"topics": f"${{directory:{self.secrets}:store}}"}, "config.providers")
         self.produce("a")
         sink = self.start("sink", self.sink | {"topics": f"${{file:{store}:topic}}"})

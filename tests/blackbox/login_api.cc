@@ -47,6 +47,17 @@ TEST_CASE("a wrong password is reported as such and not as a timeout") {
   CHECK(error_of(Admin::open(config).value().describe_cluster()).code == authentication_failed);
 }
 
+TEST_CASE("a reference is resolved only by a provider that the settings declare") {
+  setenv("HIGHWATER_TEST_PASSWORD", "ann-secret", 1);
+  Config config = login_config("\"${env:HIGHWATER_TEST_PASSWORD}\"");
+  CHECK(error_of(Admin::open(config).value().describe_cluster()).code == authentication_failed);
+  config["config.providers"] = "env";
+  config["config.providers.env.class"] = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+  CHECK(Admin::open(config).value().describe_cluster().has_value());
+  config["config.providers.env.param.allowlist.pattern"] = "OTHER";
+  CHECK(error_of(Producer::open(config)).text.contains("allowlist.pattern"));
+}
+
 TEST_CASE("broken JAAS text is an error of the configuration") {
   CHECK(error_of(Producer::open(login_config("1-secret"))).kind == Error::Kind::config);
 }

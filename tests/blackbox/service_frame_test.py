@@ -107,6 +107,23 @@ class SecuredCluster(FrameTest):
         self.assertEqual([self.service.as_user(None).get(path).status for path in ("/healthz", "/readyz", "/metrics")], [200, 200, 401])
         self.assertNotIn("hunter2", self.service.output)
 
+    def test_providers_resolve_the_file_but_never_the_password_of_a_request(self):
+        store = write_properties(os.path.join(self.platform.folder, "store"), {"admin": self.platform.auth[1], "word": "hello"})
+        login = self.platform.client["sasl.jaas.config"].replace(self.platform.auth[1], f"${{own:{store}:admin}}")
+        declared = {"config.providers": "words,file", "config.providers.words.class": "FileConfigProvider",
+                    "config.providers.words.param.allowed.paths": store,
+                    "client.config.providers": "own", "client.config.providers.own.class": "FileConfigProvider"}
+        service = self.platform.start("sample", declared | {"greeting": f"${{words:{store}:word}}", "client.sasl.jaas.config": login})
+        self.assertEqual(service.get("/greeting").json(), "hello")
+        for name in ("words", "file", "own"):
+            self.assertEqual(service.as_user(("admin", f"${{{name}:{store}:admin}}")).get("/user").status, 401)
+        self.assertNotIn("no effect", service.output)
+        self.assert_refused(declared | {"greeting": f"${{words:{self.platform.client_file}:sasl.mechanism}}"}, "allowed.paths")
+        self.assert_refused(declared | {"config.providers.words.class": "com.example.Vault"}, "cannot run")
+        file = write_properties(os.path.join(self.platform.folder, "command"), {
+            "config.providers": "file", "basic.auth.user.info": f"admin:${{file:{store}:admin}}", "ssl.truststore.location": self.platform.ca})
+        self.assertEqual(self.platform.command("call", "/user", "--url", service.url, "--command-config", file).returncode, 0)
+
     def test_queued_requests_with_a_wrong_password_share_a_login(self):
         request = b"GET /user HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic " + base64.b64encode(b"repeater:wrong") + b"\r\n"
         with closing(self.service.connect()) as connection:

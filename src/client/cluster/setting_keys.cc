@@ -41,7 +41,7 @@ constexpr SettingKey setting_keys[] = {
     {"compression.lz4.level"},
     {"compression.type"},
     {"compression.zstd.level"},
-    {"config.providers", "placeholders are not replaced"},
+    {"config.providers"},
     {"connections.max.idle.ms"},
     {"default.api.timeout.ms"},
     {"delivery.timeout.ms"},

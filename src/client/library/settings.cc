@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "auth/providers/references.h"
 #include "client/cluster/setting_keys.h"
 #include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
@@ -47,13 +48,7 @@ std::string sentence_about(const client::WrongSetting& wrong) {
 // Of one client. The first thing that is wrong is kept, whoever finds it.
 class Reader : public client::SettingReader {
  public:
-  explicit Reader(const Config& config) : SettingReader({config.begin(), config.end()}) {
-    for (const auto& [key, value] : config)
-      if (const auto unknown = client::unknown_setting(key)) refuse(*unknown);
-    if (!sentence_.empty()) return;
-    for (const std::string& warning : client::setting_warnings({config.begin(), config.end()}))
-      std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
-  }
+  explicit Reader(const Config& config) : Reader(auth::resolve_client_settings({config.begin(), config.end()})) {}
 
   using SettingReader::refuse;
   void refuse(std::string sentence) {
@@ -66,6 +61,15 @@ class Reader : public client::SettingReader {
   }
 
  private:
+  explicit Reader(const highwater::Result<Properties>& resolved) : SettingReader(resolved.value_or(Properties{})) {
+    if (!resolved) refuse(resolved.error().text);
+    for (const auto& [key, value] : all())
+      if (const auto unknown = client::unknown_setting(key)) refuse(*unknown);
+    if (!sentence_.empty()) return;
+    for (const std::string& warning : client::setting_warnings(all()))
+      std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
+  }
+
   std::string sentence_;
 };
 

@@ -1,5 +1,5 @@
 // How a server.properties is read: in the encodings of editors (foundation/base/saved_text.h), else by Java's rule, and
-// with the folders that the person typed. Files are read here and in providers.h, nowhere else.
+// with the folders that the person typed. Files are read here and in auth/providers, nowhere else.
 #pragma once
 
 #include <string>

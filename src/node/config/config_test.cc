@@ -6,7 +6,6 @@
 
 #include "node/config/absolute_path.h"
 #include "node/config/load.h"
-#include "node/config/providers.h"
 
 namespace highwater::node {
 namespace {
@@ -33,18 +32,19 @@ std::string load_sentence(const ConfigSources& sources) {
 
 }  // namespace
 
-TEST_CASE("references are read from files and the environment") {
-  const TemporaryFile secrets("password=water\n");
+TEST_CASE("the declarations of providers act, and other keys below config.providers are warned about") {
   setenv("HIGHWATER_TEST_VALUE", "seven", 1);
-  const auto resolved = resolve_references(
-      {{"a", "x${file:" + secrets.path + ":password}y"}, {"b", "${env:HIGHWATER_TEST_VALUE}"}, {"c", "${vault:k}"}});
-  REQUIRE(resolved.has_value());
-  CHECK(*resolved == configs::ConfigMap{{"a", "xwatery"}, {"b", "seven"}, {"c", "${vault:k}"}});
-  CHECK(resolve_references({{"k", "${env:HIGHWATER_NOT_THERE}"}}).error().text ==
-        "configuration k asks for the environment variable HIGHWATER_NOT_THERE, which is not set: export it");
-  CHECK(resolve_references({{"k", "${file:/not/there:x}"}}).error().text.find("/not/there") != std::string::npos);
-  CHECK(resolve_references({{"k", "${file:" + secrets.path + ":user}"}}).error().text.find("the key user") !=
-        std::string::npos);
+  const TemporaryFile file(std::string(single_node) +
+                           "config.providers=strimzienv\nbroker.rack=${strimzienv:HIGHWATER_TEST_VALUE}\n"
+                           "config.providers.strimzienv.class=EnvVarConfigProvider\n"
+                           "config.providers.strimzienv.param.allowlist.pattern=.*\n");
+  const auto loaded = load_config({{}, file.path, {}}).value();
+  CHECK(loaded.settings.rack == "seven");
+  CHECK(loaded.warnings.empty());
+  const auto warnings =
+      load_config({{}, file.path, {"config.providers.strimzienv.param.allowlist=A"}}).value().warnings;
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings[0].starts_with("Configuration 'config.providers.strimzienv.param.allowlist' has no effect"));
 }
 
 TEST_CASE("unknown keys and keys without effect are warned about, defaults are not") {
@@ -139,10 +139,6 @@ TEST_CASE("the file is latin-1 and what it refers to is utf-8") {
   const auto loaded = load_config({{}, file.path, {}});
   REQUIRE_MESSAGE(loaded.has_value(), load_sentence({{}, file.path, {}}));
   CHECK(loaded->settings.rack == "\xC3\xA9\xC3\xA8");
-  const TemporaryFile secrets("a=\xC3\xA9\n");
-  CHECK(resolve_references({{"k", "${file:" + secrets.path + ":a}"}}).value().at("k") == "\xC3\xA9");
-  const TemporaryFile latin("a=\xE9\n");
-  CHECK(resolve_references({{"k", "${file:" + latin.path + ":a}"}}).error().text.find("UTF-8") != std::string::npos);
 }
 
 TEST_CASE("arguments and the environment are utf-8 or refused") {
@@ -150,27 +146,6 @@ TEST_CASE("arguments and the environment are utf-8 or refused") {
   for (const char* rack : {"broker.rack=\xE9", "broker.rack=${env:HIGHWATER_TEST_LATIN}"})
     CHECK(load_sentence({dev_preset("data", 0), "", {rack}}).starts_with("configuration broker.rack is not UTF-8"));
   CHECK(load_sentence({dev_preset("data", 0), "", {"broker.rack=\xC3\xA9"}}).empty());
-}
-
-TEST_CASE("a secret may be a file of a directory") {
-  std::string folder = "/tmp/highwater_secrets_XXXXXX";
-  REQUIRE(mkdtemp(folder.data()) != nullptr);
-  std::ofstream(folder + "/password") << "wat\xC3\xA9r";
-  std::ofstream(folder + "/latin") << "\xE9";
-  const auto resolved = resolve_references({{"k", "<${directory:" + folder + ":password}>"}});
-  REQUIRE(resolved.has_value());
-  CHECK(resolved->at("k") == "<wat\xC3\xA9r>");
-  const auto refusal = [&](const std::string& path, const std::string& key) {
-    const auto read = resolve_references({{"k", "${directory:" + path + ":" + key + "}"}});
-    return read ? "" : read.error().text;
-  };
-  CHECK(refusal(folder, "user") ==
-        "configuration k asks " + folder + " for the file user, which is not there or no regular file: add it");
-  CHECK(refusal(folder, "latin") == "configuration k refers to a file: the text of " + folder + "/latin is not UTF-8");
-  CHECK(refusal("/tmp", folder.substr(5) + "/password").find("is not there") != std::string::npos);
-  CHECK(refusal(folder, ".").find("no regular file") != std::string::npos);
-  for (const char* name : {"/password", "/latin"}) unlink((folder + name).c_str());
-  rmdir(folder.c_str());
 }
 
 }  // namespace highwater::node

@@ -6,6 +6,8 @@
 #include <array>
 #include <iterator>
 
+#include "auth/providers/config_providers.h"
+#include "auth/providers/references.h"
 #include "foundation/base/utf8.h"
 #include "machines/configs/authorizer_settings.h"
 #include "machines/configs/config_table.h"
@@ -14,15 +16,14 @@
 #include "node/config/absolute_path.h"
 #include "node/config/config_file.h"
 #include "node/config/host_names.h"
-#include "node/config/providers.h"
 #include "node/config/slips.h"
 
 namespace highwater::node {
 namespace {
 
 // Keys of plug-ins that Apache Kafka passes on under a prefix.
-constexpr std::array<std::string_view, 5> plugin_prefixes = {"rsm.config.", "rlmm.config.", "config.providers.",
-                                                             "metrics.context.", "listener.name."};
+constexpr std::array<std::string_view, 4> plugin_prefixes = {"rsm.config.", "rlmm.config.", "metrics.context.",
+                                                             "listener.name."};
 
 void warn_about_authorizer_key(const std::string& name, const configs::ConfigMap& values,
                                std::vector<std::string>& warnings) {
@@ -125,7 +126,7 @@ std::string cause_of(const ConfigFile& file, std::string_view complaint) {
 Result<configs::ConfigMap> read_config_file(const std::string& path) {
   auto file = read_properties_file(path);
   if (!file) return std::unexpected(file.error());
-  return resolve_references(std::move(file->values));
+  return auth::resolve_node_file(std::move(file->values));
 }
 
 bool is_plugin_key(std::string_view name) {
@@ -133,8 +134,16 @@ bool is_plugin_key(std::string_view name) {
 }
 
 std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
+  const auto providers = auth::ConfigProviders::read(values, auth::ReferenceSource::server_file);
   std::vector<std::string> warnings = doubtful_values(values);
   for (const auto& [name, value] : values) {
+    if (auth::is_provider_key(name)) {
+      if (!providers || !providers->uses(name))
+        warnings.push_back(fmt::format(
+            "Configuration '{}' has no effect: it is not the class or a parameter of a provider in config.providers.",
+            name));
+      continue;
+    }
     if (configs::is_authorizer_key(name)) {
       warn_about_authorizer_key(name, values, warnings);
       continue;
@@ -167,7 +176,7 @@ Result<LoadedConfig> load(const ConfigSources& sources) {
     file = std::move(*read);
   }
   if (auto applied = apply_overrides(file.values, sources.overrides); !applied) return std::unexpected(applied.error());
-  auto resolved = resolve_references(std::move(file.values));
+  auto resolved = auth::resolve_node_file(std::move(file.values));
   if (!resolved) return std::unexpected(resolved.error());
   if (auto checked = check_text(*resolved); !checked) return std::unexpected(checked.error());
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "auth/providers/config_providers.h"
 #include "machines/configs/authorizer_settings.h"
 #include "machines/configs/broker_rules.h"
 #include "machines/configs/config_table.h"
@@ -24,6 +25,11 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
     if (!settings && name == configs::super_users_key) return {name, value, KeyFate::refused, settings.error().text};
     if (configs::has_authorizer(values)) return {name, value, KeyFate::acts, ""};
     return {name, value, KeyFate::ignored, "authorizer.class.name is not set"};
+  }
+  if (auth::is_provider_key(name)) {
+    const auto providers = auth::ConfigProviders::read(values, auth::ReferenceSource::server_file);
+    if (providers && providers->uses(name)) return {name, value, KeyFate::acts, ""};
+    return {name, "[hidden]", KeyFate::ignored, "not the class or a parameter of a provider in config.providers"};
   }
   if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it configures a Java plug-in"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);

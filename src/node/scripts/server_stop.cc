@@ -15,8 +15,10 @@
 #include <optional>
 #include <ranges>
 
+#include "auth/providers/config_providers.h"
+#include "auth/providers/references.h"
 #include "machines/configs/values.h"
-#include "node/config/load.h"
+#include "node/config/config_file.h"
 #include "node/exit_status.h"
 #include "node/scripts/kafka_scripts.h"
 
@@ -118,6 +120,17 @@ std::string value_of(const std::vector<std::string>& arguments, std::string_view
   return {};
 }
 
+// The server's passwords may be in files and variables that this process cannot read.
+Result<configs::ConfigMap> read_identity(const std::string& path) {
+  auto file = read_properties_file(path);
+  if (!file) return std::unexpected(file.error());
+  std::erase_if(file->values, [](const auto& entry) {
+    const std::string& key = entry.first;
+    return key != "process.roles" && key != "node.id" && key != "broker.id" && !auth::is_provider_key(key);
+  });
+  return auth::resolve_node_file(std::move(file->values));
+}
+
 std::string value_in(const RunningServer& server, const configs::ConfigMap& values, std::string_view key) {
   for (const std::string& entry : std::views::reverse(server.overrides))  // the last one holds
     if (entry.starts_with(fmt::format("{}=", key))) return entry.substr(key.size() + 1);
@@ -177,7 +190,7 @@ int run_server_stop(const std::vector<std::string>& arguments) {
       status = std::max(status, stop(server, number));
       continue;
     }
-    const auto values = read_config_file(server.config);
+    const auto values = read_identity(server.config);
     if (!values) {
       if (kill(server.pid, 0) != 0 && errno == ESRCH) continue;  // ended since, and its file went with it
       fmt::print(

@@ -59,7 +59,9 @@ Result<Properties> read_client_file(const tools::Arguments& arguments) {
   if (const auto path = arguments.text("--command-config")) {
     auto file = tools::read_properties_file(*path);
     if (!file) return failure(fmt::format("Cannot read --command-config {}.", file.error().text));
-    properties = tools::without_source(std::move(*file));
+    auto resolved = tools::resolve_settings(*file);
+    if (!resolved) return failure(fmt::format("--command-config {}: {}.", *path, resolved.error().text));
+    properties = std::move(*resolved);
   }
   if (const auto path = arguments.text("--cacert")) {
     std::erase_if(properties, [](const auto& entry) { return entry.first.starts_with("ssl.truststore."); });

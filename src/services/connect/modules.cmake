@@ -1,4 +1,4 @@
-highwater_room(services/connect/api DEPS foundation/json http serde/plain services/datetime)
+highwater_room(services/connect/api DEPS foundation/json http serde/plain services/datetime auth/providers)
 
 # A connector is a folder services/connectors/NAME whose connector.cmake calls highwater_connector(NAME ...), with the
 # arguments of highwater_room. It defines highwater::connect::add_NAME_connectors(std::vector<ConnectorClass>&).
@@ -19,11 +19,11 @@ highwater_room(services/connect/converters DEPS services/connect/api serde/regis
 highwater_room(services/connect/transforms DEPS services/connect/api foundation/regex)
 highwater_room(services/connect/storage DEPS services/connect/api services/topic_log io/linux)
 highwater_room(services/connect/config GENERATED ${connector_table}
-  DEPS services/connect/converters services/connect/transforms services/frame services/topic_log node/config ${connector_modules})
+  DEPS services/connect/converters services/connect/transforms services/frame services/topic_log ${connector_modules})
 highwater_room(services/connect/tasks DEPS services/connect/config services/connect/storage)
 highwater_room(services/connect/cluster DEPS services/connect/tasks)
 target_compile_definitions(services_connect_cluster PRIVATE HIGHWATER_VERSION="${PROJECT_VERSION}")
-highwater_room(services/connect/rest DEPS services/connect/cluster)
+highwater_room(services/connect/rest DEPS services/connect/cluster node/config)
 highwater_room(services/connect/cli DEPS services/connect/api services/cli node/config)
 highwater_parser_tests(services/connect/api services/connect/converters services/connect/storage)
 highwater_verb(service connect services/connect/rest)

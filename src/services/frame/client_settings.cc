@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
 #include "foundation/crypto/base64.h"
 #include "machines/sasl/jaas.h"
@@ -9,9 +10,10 @@
 namespace highwater::services {
 namespace {
 
-// These belong to the service or its listeners, and must not reach all of its clients.
+// These belong to the service or its listeners, and must not reach all of its clients. A client with config providers
+// would resolve references in the passwords of the service's users.
 bool is_service_key(std::string_view key) {
-  return key == "group.id" || key == "group.instance.id" || key == "transactional.id" ||
+  return auth::is_provider_key(key) || key == "group.id" || key == "group.instance.id" || key == "transactional.id" ||
          key.starts_with("ssl.client.auth") || key == "ssl.keystore.reload" || key == "ssl.principal.mapping.rules";
 }
 
@@ -43,11 +45,16 @@ kafka::Config read_kafka_config(Settings& settings, kafka::Config base, std::spa
   return base;
 }
 
-std::string authorization_from_sasl(const kafka::Config& config) {
+std::string user_info_from_sasl(const kafka::Config& config) {
   if (!config.contains("sasl.jaas.config")) return {};
   const auto login = sasl::parse_jaas_config(config.at("sasl.jaas.config"));
   if (!login || login->option("password").empty()) return {};
-  return http::basic_authorization(login->option("username"), login->option("password"));
+  return std::string(login->option("username")).append(":").append(login->option("password"));
+}
+
+std::string authorization_from_sasl(const kafka::Config& config) {
+  const std::string user_info = user_info_from_sasl(config);
+  return user_info.empty() ? "" : "Basic " + crypto::encode_base64(user_info);
 }
 
 Properties read_store_settings(Settings& settings, const std::string& prefix) {

@@ -14,7 +14,9 @@ namespace highwater::services {
 kafka::Config read_kafka_config(Settings& settings, kafka::Config base, std::span<const std::string_view> prefixes);
 // In lower case.
 std::string security_protocol(const kafka::Config& config);
-// The user and password of sasl.jaas.config as an Authorization header; empty if it has none.
+// USER:PASSWORD of sasl.jaas.config; empty if it has none.
+std::string user_info_from_sasl(const kafka::Config& config);
+// The same as an Authorization header.
 std::string authorization_from_sasl(const kafka::Config& config);
 
 // The key store and trust store keys under the prefix, with the prefix.

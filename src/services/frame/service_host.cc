@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "auth/providers/config_providers.h"
 #include "foundation/base/utf8.h"
 #include "foundation/metrics/process.h"
 #include "services/frame/client_settings.h"
@@ -61,8 +62,10 @@ class RunningService final : public ServiceHost, private Context {
     if (std::ranges::any_of(listeners_, is_https)) tls_ = ListenerTls::read(settings_, log_);
     options_ = read_server_options(settings_, spec_);
     grace_ = Duration::from_ms(settings_.integer("shutdown.graceful.ms", 5000));
-    for (const std::string& name : settings_.list("config.providers"))  // these are built in
-      if (name == "env" || name == "file" || name == "directory") settings_.find("config.providers." + name + ".class");
+    // The declarations took effect when the file was loaded.
+    if (const auto providers = auth::ConfigProviders::read(settings_.all(), auth::ReferenceSource::server_file))
+      for (const auto& [key, value] : settings_.all())
+        if (providers->uses(key)) settings_.find(key);
     client_config_ = read_kafka_config(settings_, {{"bootstrap.servers", "localhost:9092"}}, spec_.client_prefixes);
     peer_options_ = {tls_ ? tls_->as_client() : http::ClientTls{}, authorization_from_sasl(client_config_)};
     auto probe = ClusterProbe::open(client_config_);

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 
+#include "auth/providers/references.h"
 #include "foundation/base/nearest_word.h"
 #include "foundation/base/utf8.h"
-#include "node/config/providers.h"
 #include "node/config/text_file.h"
 #include "services/frame/service.h"
 
@@ -69,7 +69,7 @@ Result<Properties> CommandLine::load_properties() const {
     if (!parsed) return failure(files[0] + ", " + parsed.error().text);
     properties.merge(*parsed);
   }
-  return node::resolve_references(std::move(properties));
+  return auth::resolve_service_file(std::move(properties));
 }
 
 std::string service_help(const ServiceSpec& spec) {

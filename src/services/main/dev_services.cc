@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "auth/providers/references.h"
 #include "http/url.h"
 #include "io/tls/settings.h"
 #include "node/config/text_file.h"
@@ -105,7 +106,9 @@ int run_dev_services(std::span<const Verb> verbs, const CommandLine& line) {
   std::string table;
   for (const DevService& service : plan.services()) {
     const ServiceSpec& spec = service.spec;
-    const bool is_running = process.start(spec, {plan.properties_of(service), std::string(spec.verb)}) == 0;
+    const auto properties = auth::resolve_service_file(plan.properties_of(service));
+    if (!properties) print_error(spec.verb, properties.error().text);
+    const bool is_running = properties && process.start(spec, {*properties, std::string(spec.verb)}) == 0;
     table += fmt::format("  {:<16} {}\n", spec.title,
                          is_running ? plan.url_of(spec.verb) + service.port.note() : "did not start");
   }

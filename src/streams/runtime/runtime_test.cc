@@ -36,6 +36,14 @@ void check_key(Store& store, const StoreModel& model, const std::string& key, Sl
   REQUIRE((cell == nullptr ? "" : cell->bytes) == (model.contains({key, slot}) ? model.at({key, slot}) : ""));
 }
 
+TEST_CASE("references in the settings are resolved once") {
+  setenv("HIGHWATER_TEST_ID", "orders", 1);
+  const Config config{{"config.providers", "env"}, {"application.id", "${env:HIGHWATER_TEST_ID}"}};
+  const Settings settings = Settings::read(config).value();
+  CHECK(settings.application_id == "orders");
+  CHECK(!settings.consumer.contains("config.providers"));
+}
+
 TEST_CASE("a store equals a map through commits, evictions and crashes") {
   std::string folder = std::filesystem::temp_directory_path() / "highwater_store_XXXXXX";
   REQUIRE(::mkdtemp(folder.data()) != nullptr);

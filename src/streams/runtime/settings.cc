@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "auth/providers/references.h"
 #include "client/cluster/setting_keys.h"
 #include "foundation/base/nearest_word.h"
 #include "foundation/base/whole_number.h"
@@ -112,19 +113,22 @@ Result<void> complete_client_settings(Settings& settings) {
 }  // namespace
 
 Result<Settings> Settings::read(const Config& config) {
-  Settings settings{.application_id = text_setting(config, "application.id"),
-                    .server = text_setting(config, "application.server")};
-  const std::string guarantee = text_setting(config, "processing.guarantee", "at_least_once");
+  const auto resolved = auth::resolve_client_settings({config.begin(), config.end()});
+  if (!resolved) return failure(Error::Kind::config, resolved.error().text);
+  const Config values(resolved->begin(), resolved->end());
+  Settings settings{.application_id = text_setting(values, "application.id"),
+                    .server = text_setting(values, "application.server")};
+  const std::string guarantee = text_setting(values, "processing.guarantee", "at_least_once");
   settings.is_exactly_once = guarantee == "exactly_once_v2";
   if (!settings.is_exactly_once && guarantee != "at_least_once")
     return failure(Error::Kind::config,
                    "processing.guarantee=" + guarantee + " is not at_least_once or exactly_once_v2");
   if (settings.is_exactly_once) settings.commit_interval_ms = 100;
-  for (const auto& [key, value] : config)
+  for (const auto& [key, value] : values)
     if (const Result<void> read = read_setting(settings, key, value); !read) return std::unexpected(read.error());
   if (!is_valid_name(settings.application_id))
     return failure(Error::Kind::config, "Set application.id to a name of ASCII letters, digits, '.', '_' or '-'");
-  const std::string root = text_setting(config, "state.dir", "highwater-state");
+  const std::string root = text_setting(values, "state.dir", "highwater-state");
   if (root.empty()) return failure(Error::Kind::config, "state.dir is empty: name a directory");
   settings.directory = root + "/" + settings.application_id;
   if (const Result<void> completed = complete_client_settings(settings); !completed)

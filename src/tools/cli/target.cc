@@ -10,6 +10,7 @@
 #include "foundation/base/nearest_word.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/shown.h"
 
 namespace highwater::tools {
@@ -46,8 +47,11 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
     return terse(fmt::format("'{}' cannot be read: {}", shown(*config), std::strerror(errno)));
   Outcome<Connection> connection = read_connection(arguments);
   if (!connection) return std::unexpected(connection.error());
-  if (connection->servers.empty())
-    connection->servers = client::SettingReader(connection->properties).word("bootstrap.servers", "localhost:9092");
+  if (connection->servers.empty()) {
+    const Outcome<Properties> settings = resolve_settings(connection->properties);
+    if (!settings) return terse(settings.error().text);
+    connection->servers = client::SettingReader(*settings).word("bootstrap.servers", "localhost:9092");
+  }
   connection->creates_topics = missing == MissingTopics::made;
   connection->audience = Connection::Audience::people;
   target.properties = connection->properties;

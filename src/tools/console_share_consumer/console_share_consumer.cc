@@ -8,6 +8,7 @@
 #include "tools/console_consumer/consumer_options.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/settings.h"
 #include "tools/traffic/interruption.h"
 #include "tools/traffic/tool_consumer.h"
@@ -185,7 +186,8 @@ class SharePrinter final : private client::ShareSink {
 };
 
 int print_records(const Options& options, Plan plan) {
-  client::SettingReader reader(plan.properties);
+  // If a reference cannot be resolved, Session::open() reports it.
+  client::SettingReader reader(resolve_settings(plan.properties).value_or(Properties{}));
   client::ShareOptions consumer = client::read_share_consumer(reader);
   const Connection connection{.servers = text_of(options, "bootstrap-server").value_or(""),
                               .properties = plan.properties,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "auth/providers/references.h"
 #include "foundation/base/saved_text.h"
 #include "tools/frame/text_file.h"
 
@@ -61,6 +62,14 @@ Properties without_source(Properties properties) {
   properties.erase(source_path_key);
   properties.erase(source_text_key);
   return properties;
+}
+
+Outcome<Properties> resolve_settings(const Properties& properties) {
+  // add-controller takes a node's file.
+  const auto resolve = properties.contains("process.roles") ? auth::resolve_node_file : auth::resolve_client_settings;
+  Result<Properties> resolved = resolve(without_source(properties));
+  if (!resolved) return thrown("org.apache.kafka.common.config.ConfigException", resolved.error().text);
+  return std::move(*resolved);
 }
 
 std::optional<std::string> source_of(const Properties& properties, std::string_view key) {

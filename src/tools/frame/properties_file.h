@@ -17,6 +17,10 @@ Outcome<Properties> read_properties_file(const std::string& path);
 // Removes the reserved keys, for callers that iterate over all entries.
 Properties without_source(Properties properties);
 
+// The settings as a client gets them: without the source, and with references to config providers resolved. Call it
+// after the command line's properties are merged in, because they may declare providers or refer to them.
+Outcome<Properties> resolve_settings(const Properties& properties);
+
 // "FILE, line N", or nothing if the key's current value is not from the file.
 std::optional<std::string> source_of(const Properties& properties, std::string_view key);
 

@@ -92,15 +92,19 @@ Outcome<Connection> read_connection(const Arguments& arguments) {
 
 Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   const bool controllers = connection.to == Connection::To::controllers;
-  client::SettingReader reader(connection.properties);
+  const Outcome<Properties> settings = resolve_settings(connection.properties);
+  if (!settings) return not_created(settings.error().text);
+  client::SettingReader reader(*settings);
   client::ClusterOptions options{.auto_create = connection.creates_topics
                                                     ? client::ClusterOptions::Creation::allowed
                                                     : client::ClusterOptions::Creation::forbidden};
   if (controllers) options.nodes = client::ClusterOptions::Nodes::controllers;
   client::read_cluster(reader, options);
   const admin::Options call_options = admin::read_options(reader);
-  if (reader.wrong()) return not_created(wrong_setting(*reader.wrong(), reader.all()).error().text);
-  warn_about_settings(connection);
+  if (reader.wrong()) return not_created(wrong_setting(*reader.wrong(), connection.properties).error().text);
+  Connection resolved = connection;
+  resolved.properties = *settings;
+  warn_about_settings(resolved);
   Outcome<std::vector<io::Address>> servers =
       find_servers(controllers ? "bootstrap.controllers" : "bootstrap.servers", connection);
   if (!servers) return std::unexpected(servers.error());

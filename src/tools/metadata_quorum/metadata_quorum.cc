@@ -10,6 +10,7 @@
 #include "tools/frame/arguments.h"
 #include "tools/frame/console.h"
 #include "tools/frame/endings.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/session.h"
 #include "tools/frame/table.h"
 #include "tools/metadata_quorum/new_controller.h"
@@ -132,7 +133,9 @@ Outcome<void> describe(Session& session, const Arguments& arguments) {
 Outcome<void> add_controller(Session& session, const Arguments& arguments, const Connection& connection) {
   if (!arguments.has("--command-config"))
     return terse("You must supply the configuration file of the controller you are adding when using add-controller.");
-  const Outcome<NewController> controller = read_new_controller(connection.properties);
+  const Outcome<Properties> settings = resolve_settings(connection.properties);
+  if (!settings) return std::unexpected(settings.error());
+  const Outcome<NewController> controller = read_new_controller(*settings);
   if (!controller) return std::unexpected(controller.error());
   std::vector<std::string> endpoints;
   std::vector<admin::Endpoint> listeners;

@@ -1,11 +1,14 @@
 #include "tools/traffic/producer_settings.h"
 
 #include "client/producer/producer_settings.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/settings.h"
 
 namespace highwater::tools {
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {
-  client::SettingReader reader(properties);
+  const Outcome<Properties> resolved = resolve_settings(properties);
+  if (!resolved) return std::unexpected(resolved.error());
+  client::SettingReader reader(*resolved);
   ProducerSettings settings;
   client::read_producer(reader, settings);
   if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);

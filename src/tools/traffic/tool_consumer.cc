@@ -6,6 +6,7 @@
 
 #include "client/consumer/consumer_settings.h"
 #include "tools/frame/console.h"
+#include "tools/frame/properties_file.h"
 #include "tools/frame/settings.h"
 #include "tools/questions/topic_filter.h"
 
@@ -25,7 +26,9 @@ io::Task<void> close_consumer(client::Consumer& consumer, std::optional<client::
 }  // namespace
 
 Outcome<client::ConsumerOptions> read_consumer_settings(const Properties& properties) {
-  client::SettingReader reader(properties);
+  const Outcome<Properties> resolved = resolve_settings(properties);
+  if (!resolved) return std::unexpected(resolved.error());
+  client::SettingReader reader(*resolved);
   client::ConsumerOptions options;
   const std::vector<std::string> warnings = client::read_consumer(reader, options);
   if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);

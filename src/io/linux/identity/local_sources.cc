@@ -25,6 +25,13 @@ Result<std::string> read_credential_file(const std::string& path) {
   return content;
 }
 
+std::optional<std::string> environment_variable(const std::string& name) {
+  // getenv() would match "A=b" against the variable A whose value begins with "b=".
+  const char* value = name.contains('=') || name.contains('\0') ? nullptr : std::getenv(name.c_str());
+  if (value == nullptr) return std::nullopt;
+  return value;
+}
+
 std::string java_options() {
   std::string options;
   if (const char* home = std::getenv("HOME")) options = std::string("-Duser.home=") + home;

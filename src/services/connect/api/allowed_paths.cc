@@ -6,32 +6,16 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <system_error>
+
+#include "auth/providers/real_path.h"
 
 namespace highwater::connect {
-namespace {
-
-// Empty after an error.
-std::string real_path(const std::string& path) {
-  std::error_code error;
-  const auto absolute = std::filesystem::absolute(path, error);
-  if (error || path.contains('\0')) return {};
-  // Twice, because the first pass removes "missing/.." without resolving what follows.
-  return std::filesystem::weakly_canonical(std::filesystem::weakly_canonical(absolute, error), error);
-}
-
-}  // namespace
 
 AllowedPaths::AllowedPaths(std::vector<std::string> roots, std::string setting)
     : roots_(std::move(roots)), setting_(std::move(setting)) {}
 
 Result<std::string> AllowedPaths::resolve(const std::string& path) const {
-  std::string real = real_path(path);
-  for (const std::string& given : roots_) {
-    const std::string root = real_path(given);
-    if (!real.empty() && !root.empty() && (real + "/").starts_with(root.ends_with('/') ? root : root + "/"))
-      return real;
-  }
+  if (auto real = auth::real_path_within(roots_, path)) return std::move(*real);
   std::string allowed;
   for (const std::string& root : roots_) allowed.append(allowed.empty() ? "" : ", ").append(root);
   return failure(fmt::format("{} is not in a directory that the worker's setting {} allows ({})", path, setting_,

@@ -8,6 +8,7 @@
 
 #include "foundation/base/nearest_word.h"
 #include "services/connect/config/connector_classes.h"
+#include "services/connect/config/providers.h"
 
 namespace highwater::connect {
 namespace {
@@ -35,7 +36,7 @@ ConfigReader::ConfigReader(Properties given, const WorkerConfig& worker, Connect
     : rest_(std::move(given)), worker_(worker), out_(out) {
   out.secrets = worker.secrets;
   for (auto& [key, value] : rest_) {
-    if (auto resolved = worker.providers.resolve(key, value, out.secrets)) {
+    if (auto resolved = resolve_references(worker.providers, key, value, out.secrets)) {
       if (*resolved != value && is_shown_as_name(key)) {
         reject(key, "it cannot have references");
       } else {

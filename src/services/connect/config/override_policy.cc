@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
 #include "http/message.h"
 #include "services/connect/api/config.h"
@@ -38,6 +39,7 @@ OverridePolicy::OverridePolicy(services::Settings& settings) {
 }
 
 Result<void> OverridePolicy::check(std::string_view key) const {
+  if (auth::is_provider_key(key)) return failure("only the worker's file can declare config providers");
   if (const auto unknown = client::unknown_setting(key)) return failure(*unknown);
   if (key == "transactional.id" || key == "enable.auto.commit") return failure("the worker sets it itself");
   const bool names_resource = key.ends_with(".location") || key.ends_with(".url") || key.ends_with(".file");

@@ -2,35 +2,16 @@
 // what a provider reaches, so the worker's file must name each provider and its directories or variables.
 #pragma once
 
-#include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/allowed_paths.h"
+#include "auth/providers/config_providers.h"
 #include "services/connect/api/secrets.h"
-#include "services/frame/settings.h"
 
 namespace highwater::connect {
 
-class ConfigProviders {
- public:
-  ConfigProviders() = default;
-  explicit ConfigProviders(services::Settings& settings);
-
-  // Adds what it inserts to `secrets`. Other text in ${...}, such as ${topic}, stays.
-  Result<std::string> resolve(const std::string& key, std::string_view value, Secrets& secrets) const;
-
- private:
-  struct Provider {
-    std::string kind;  // file, directory or env
-    AllowedPaths paths;
-    std::optional<Regex> variables;
-  };
-  Result<std::string> look_up(const std::string& key, const std::string& name, std::string_view address) const;
-
-  std::map<std::string, Provider> providers_;
-};
+// Adds what it inserts to `secrets`.
+Result<std::string> resolve_references(const auth::ConfigProviders& providers, std::string_view key,
+                                       std::string_view value, Secrets& secrets);
 
 }  // namespace highwater::connect

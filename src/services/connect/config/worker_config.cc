@@ -99,7 +99,11 @@ WorkerConfig read_worker_config(services::Context& context) {
   config.admin = context.read_client_config({"admin."});
   config.overrides = OverridePolicy(settings);
   read_converters(config, settings);
-  config.providers = ConfigProviders(settings);
+  if (auto providers = auth::ConfigProviders::read(settings.all(), auth::ReferenceSource::connector)) {
+    config.providers = std::move(*providers);
+  } else {
+    settings.reject(auth::providers_key, providers.error().text);
+  }
   config.files = {settings.list("highwater.file.allowed.paths"), "highwater.file.allowed.paths"};
   config.commit_interval_ms = settings.integer("offset.flush.interval.ms", config.commit_interval_ms);
   config.shutdown_timeout_ms = settings.integer("task.shutdown.graceful.timeout.ms", config.shutdown_timeout_ms);

@@ -4,9 +4,10 @@
 #include <cstdint>
 #include <string>
 
+#include "auth/providers/config_providers.h"
 #include "services/connect/api/allowed_paths.h"
+#include "services/connect/api/secrets.h"
 #include "services/connect/config/override_policy.h"
-#include "services/connect/config/providers.h"
 #include "services/frame/service.h"
 #include "services/topic_log/topic_log.h"
 
@@ -30,7 +31,7 @@ struct WorkerConfig {
   OverridePolicy overrides;
   Properties converters;  // key.converter, value.converter, header.converter and the keys under them
   Properties registry;    // for converters that name no other registry
-  ConfigProviders providers;
+  auth::ConfigProviders providers;
   AllowedPaths files;
   Secrets secrets;
 
