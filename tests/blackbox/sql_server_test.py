@@ -351,6 +351,14 @@ class Shell(SqlTest):
 class Permissions(SqlTest):
     secure = True
 
+    def test_the_registry_login_can_be_inherited_from_sasl(self):
+        registry = self.platform.start("registry")
+        self.addCleanup(registry.kill)
+        self.start({"ksql.schema.registry.url": registry.url, "ksql.schema.registry.ssl.truststore.location": self.platform.ca,
+                    "ksql.schema.registry.basic.auth.credentials.source": "SASL_INHERIT"})
+        self.ksql("CREATE STREAM inherited (x INT) WITH (KAFKA_TOPIC='inherited', PARTITIONS=1, VALUE_FORMAT='AVRO');")
+        self.assertEqual(registry.get("/subjects").json(), ["inherited-value"])
+
     def test_the_acls_of_the_cluster_decide(self):
         settings = {"ksql.service.id": "acl", "highwater.login.cache.ms": 100}
         servers = [self.start(settings), self.start(settings)]

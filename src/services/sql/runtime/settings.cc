@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "http/url.h"
+#include "services/frame/client_settings.h"
 #include "services/sql/runtime/query_properties.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/settings.h"
@@ -81,7 +82,7 @@ ProcessingLogSettings read_processing_log(Settings& file, const std::string& ser
           .replicas = read_replicas(file, prefix + "topic.replication.factor")};
 }
 
-RegistryPtr read_registry(Settings& file) {
+RegistryPtr read_registry(Settings& file, const kafka::Config& client) {
   constexpr std::string_view prefix = "ksql.schema.registry.";
   if (file.text("ksql.schema.registry.url").empty()) return nullptr;
   serde::Config config;
@@ -90,6 +91,17 @@ RegistryPtr read_registry(Settings& file) {
     const std::string name = key.substr(prefix.size());
     for (const std::string& candidate : {name, "schema.registry." + name})
       if (serde::Registry::is_setting(candidate)) config[candidate] = file.text(key);
+  }
+  const std::string source = "basic.auth.credentials.source";
+  if (http::equals_ignoring_case(file.text(std::string(prefix) + source), "SASL_INHERIT")) {
+    const std::string user_info = services::user_info_from_sasl(client);
+    if (user_info.empty()) {
+      file.reject(std::string(prefix) + source, "SASL_INHERIT needs a password in sasl.jaas.config");
+      return nullptr;
+    }
+    // The keys with this prefix win over those without it.
+    config["schema.registry." + source] = "USER_INFO";
+    config["schema.registry.basic.auth.user.info"] = user_info;
   }
   const auto registry = serde::Registry::open(config);
   if (!registry) file.reject("ksql.schema.registry.*", registry.error().text);
@@ -111,7 +123,7 @@ ServerSettings ServerSettings::read(services::Context& context) {
       .max_push_queries = read_size(file, "ksql.max.push.queries", 100),
       .max_pull_queries = read_size(file, "ksql.query.pull.max.concurrent.requests", 256),
       .push_state_bytes = read_size(file, "highwater.sql.push.max.state.bytes", 512 << 20),
-      .registry = read_registry(file),
+      .registry = read_registry(file, context.client_config()),
       .connect_url = read_url(file, "ksql.connect.url", ""),
       .connect = context.read_http_client_options("ksql.connect.")};
   if (!streams::is_valid_name(settings.service_id) || settings.service_id.size() > max_service_id_bytes)
