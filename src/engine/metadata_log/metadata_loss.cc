@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "engine/metadata_log/metadata_log.h"
-#include "engine/storage/file_names.h"
 #include "machines/metadata/loader.h"
 
 namespace highwater::engine {
@@ -106,9 +105,8 @@ io::Task<Result<void>> MetadataLoss::read_other_copies() {
   co_return Result<void>{};
 }
 
-std::string MetadataLoss::retired_path(bool is_temporary) {
+std::string MetadataLoss::retired_path(Retired as) {
   const Uuid unique = Uuid::from_halves(reactor_.random().next(), reactor_.random().next());
-  const Retired as = is_temporary ? Retired::deleted : Retired::stray;
   return join_path(options_.parent_directory, retired_directory_name(metadata_topic_name, 0, unique, as));
 }
 
@@ -140,7 +138,7 @@ io::Task<Result<MetadataLoss::Accepted>> MetadataLoss::accept() {
     co_return failure(fmt::format("{} cannot be continued beyond offset {} and epoch {}; nothing was changed",
                                   best_.directory, former_.offset, former_.epoch));
   const Offset gap = ((lost + gap_unit / 2) / gap_unit + 1) * gap_unit;
-  const std::string fresh = retired_path(true);
+  const std::string fresh = retired_path(Retired::deleted);
   const auto written = co_await write_directory(fresh, gap);
   if (!written.has_value()) co_return std::unexpected(written.error());
 
@@ -151,7 +149,7 @@ io::Task<Result<MetadataLoss::Accepted>> MetadataLoss::accept() {
   io::IoStatus done = co_await checkpoint_.save();
   if (!done.has_value()) co_return broken(checkpoint_.path(), done.error());
   io::FileSystem& files = reactor_.files();
-  const std::string stray = retired_path(false);
+  const std::string stray = retired_path(Retired::stray);
   done = co_await files.rename(directory_, stray);
   if (done.has_value() || done.error() == io::IoError::not_found) done = co_await files.rename(fresh, directory_);
   if (done.has_value()) done = co_await files.sync_directory(options_.parent_directory);

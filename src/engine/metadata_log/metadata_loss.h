@@ -9,6 +9,7 @@
 
 #include "engine/metadata_log/sound_prefix.h"
 #include "engine/metadata_log/voter_checkpoint.h"
+#include "engine/storage/file_names.h"
 
 namespace highwater::engine {
 
@@ -45,7 +46,7 @@ class MetadataLoss {
   io::Task<Result<void>> read_other_copies();
   void consider(SoundPrefix copy);
   io::Task<Result<void>> write_directory(std::string path, Offset gap);
-  std::string retired_path(bool is_temporary);
+  std::string retired_path(Retired as);
 
   io::Reactor& reactor_;
   Options options_;
