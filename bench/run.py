@@ -102,6 +102,8 @@ def run_class(durability, brokers, arguments):
 def start_all(arguments, durability, folder, rawgen):
     brokers = [Highwater(arguments.bin, os.path.join(folder, "highwater"), durability, rawgen)]
     try:
+        if arguments.baseline:
+            brokers.append(Highwater(arguments.baseline, os.path.join(folder, "baseline"), durability, rawgen, name="baseline"))
         if durability == "page-cache":
             brokers.append(BareLoop(arguments.bin, os.path.join(folder, "bare"), rawgen))
         if arguments.jars:
@@ -137,6 +139,7 @@ def parse():
     parser = argparse.ArgumentParser()
     parser.add_argument("--bin", required=True)
     parser.add_argument("--jars", default="")
+    parser.add_argument("--baseline", default="", help="the bin directory of another build, measured as a peer in the single-broker loads")
     parser.add_argument("--rounds", type=int, default=5, help="each is two windows of each server")
     parser.add_argument("--warm", type=float, default=25, help="seconds of load before Apache is measured")
     parser.add_argument("--only", default="", help="only the workloads whose name contains this")
