@@ -78,7 +78,7 @@ class Stumbles(NodeTest):
     def test_a_slip_of_the_keyboard(self) -> None:
         for words, sentence in ((["topic", "create", "orders", "-p", "many"], "--partitions/-p takes a number, not 'many'"),
                                 (["topic", "create", "orders", "-r", "65537"], "65537 is too large for --replicas/-r"),
-                                (["topic", "lst"], "there is no 'lst', but list, show, create, delete"),
+                                (["topic", "lst"], "unknown command 'lst'; the commands are list, show, create, delete"),
                                 (["topic", "create"], "which topic?"),
                                 (["consume", "orders", "--ned"], "there is no option --ned; did you mean --new?"),
                                 (["consume", "orders", "--count"], "--count/-c needs a value"),
@@ -86,7 +86,7 @@ class Stumbles(NodeTest):
                                 (["dev", "--nodes", "many"], "--nodes: Value many not in range 1 to 9"),
                                 (["server"], "CONFIG is required"),
                                 (["storage"], "a subcommand is required"),
-                                (["produce", "my", "orders"], "'orders' is a word too many")):
+                                (["produce", "my", "orders"], "unexpected argument 'orders'")):
             done = subprocess.run([BINARY, *words], input="", capture_output=True, text=True, timeout=PATIENCE)
             name = "highwater " + words[0]
             self.assertEqual((done.returncode, done.stderr), (1, f"{name}: {sentence} (see {name} --help)\n"))

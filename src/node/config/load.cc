@@ -79,7 +79,7 @@ Result<void> make_directories_absolute(configs::BrokerSettings& settings) {
     written.push_back(directory);
     paths.push_back(absolute_path(directory, here));
     if (std::ranges::find(paths, paths.back()) != paths.end() - 1)
-      return failure(fmt::format("Duplicate log directory found: log.dirs names {} twice, take one out", paths.back()));
+      return failure(fmt::format("Duplicate log directory found: log.dirs names {} twice; remove one", paths.back()));
   }
   settings.log_dirs = std::move(paths);
   settings.metadata_log_dir = absolute_path(settings.metadata_log_dir, here);
@@ -156,9 +156,9 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
       continue;
     }
     if (name == "metric.reporters" && names_other_reporters(value))
-      warnings.push_back(fmt::format(
-          "Configuration '{}' is set to '{}': classes of Java are not loaded, so nothing is reported to them.", name,
-          value));
+      warnings.push_back(
+          fmt::format("Configuration '{}' is set to '{}': Java classes are not loaded, so nothing is reported to them.",
+                      name, value));
     if (key->support != configs::Support::not_yet || configs::is_default(*key, value)) continue;
     warnings.push_back(fmt::format("Configuration '{}' is set to '{}', but this version does not act on it yet.", name,
                                    key->sensitive() ? "[hidden]" : value));

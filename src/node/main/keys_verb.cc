@@ -103,13 +103,14 @@ ExitStatus run_keys() {
   fmt::print(
       "# Configuration keys\n\nEvery key of Apache Kafka 4.3, and ours. This page is what `highwater keys` prints; do "
       "not edit it.\n\n`change` says when a key may change: at a restart, for one broker while it runs, or for the "
-      "whole cluster. A change that *waits* is accepted, kept\nand warned about, and the value of the file goes on "
-      "holding. `acts` says whether this version does what the key says; *needs none* is\nfor knobs of a JVM or of "
+      "whole cluster. A change that *waits* is accepted, kept\nand warned about, and the file's value stays "
+      "in effect. `acts` says whether this version does what the key says; *needs none* is\nfor settings of a JVM or "
+      "of "
       "thread pools that Highwater does not have, or the meaning gives the reason; *not yet* is for tiered storage and "
       "Java plug-ins.\nNumbers: `1..` is at least 1, `1..9\\|-1` is 1 to 9 or -1.\n");
   print_table(configs::Scope::broker, "Nodes", "In `server.properties`, or as `--override key=value`.");
-  print_table(configs::Scope::topic, "Topics", "Of one topic; where a topic says nothing, the broker's key holds.");
-  print_table(configs::Scope::group, "Groups", "Of one group.");
+  print_table(configs::Scope::topic, "Topics", "Per topic. A key that is not set takes the broker's value.");
+  print_table(configs::Scope::group, "Groups", "Per group.");
   print_table(configs::Scope::client_metrics, "Client metrics", "Of one subscription to metrics of clients.");
   return ExitStatus::clean;
 }

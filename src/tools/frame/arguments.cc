@@ -122,7 +122,8 @@ class ArgumentReader {
       if (command_ == nullptr && !program_->commands.empty()) return choose_command(word);
       while (positional < rules.size() && !is_positional(rules[positional])) ++positional;
       if (positional == rules.size())
-        return misread(fmt::format("unrecognized arguments: '{}'", word), fmt::format("'{}' is a word too many", word));
+        return misread(fmt::format("unrecognized arguments: '{}'", word),
+                       fmt::format("unexpected argument '{}'", word));
       if (auto refused = refuse_value(rules[positional], std::string(word)))
         return misread(fmt::format("argument {}: {}", rules[positional].name, *refused),
                        no_number(rules[positional], word));
@@ -140,7 +141,7 @@ class ArgumentReader {
     }
     if (command_ == nullptr)
       return misread(fmt::format("invalid choice: '{}' (choose from '{}')", word, fmt::join(all, "', '")),
-                     fmt::format("there is no '{}', but {}", word, fmt::join(all, ", ")));
+                     fmt::format("unknown command '{}'; the commands are {}", word, fmt::join(all, ", ")));
     arguments_.command_ = command_->name;
     return std::nullopt;
   }

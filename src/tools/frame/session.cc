@@ -35,7 +35,7 @@ Outcome<std::vector<io::Address>> find_servers(std::string_view key, const Conne
     if (!address && for_people) return terse(fmt::format("'{}' is not HOST:PORT, as in localhost:9092", text));
     if (!address) return not_created(fmt::format("Invalid url in {}: {}", key, text));
     const std::vector<io::SocketAddress> found = io::resolve(*address, io::NameLookup::full);
-    if (found.empty() && for_people) return terse(fmt::format("This machine knows no host '{}'", address->host));
+    if (found.empty() && for_people) return terse(fmt::format("Cannot resolve the host '{}'", address->host));
     if (found.empty())
       write_log(
           Weight::warning,
@@ -161,9 +161,7 @@ Refusal Session::refusal(const admin::Error& error, std::string_view name) const
   if (!cause.detail.empty()) return refused_by_broker(api::ErrorCode::request_timed_out, cause.detail);
   if (error.is_unsupported()) {
     if (for_people_ && error.request == api::ApiKey::metadata)
-      return terse(
-                 fmt::format("{} is the port of a controller, and clients speak to a broker: it has a port of its own",
-                             servers_))
+      return terse(fmt::format("{} is the port of a controller; connect to a broker's listener instead", servers_))
           .error();
     return refused_by_broker(
         api::ErrorCode::unsupported_version,
@@ -206,8 +204,7 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   if (!is_told && node != no_node && !cluster_->brokers().empty())
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told)
-    return fmt::format("Broker {} says that it is at {}, where it cannot be reached: see its advertised.listeners",
-                       node, place);
+    return fmt::format("Broker {} advertises {}, which cannot be reached: check its advertised.listeners", node, place);
   return fmt::format(
       "No answer from {}: is the server running, and is this its port?{}{}", place,
       error == link::LinkError::disconnected ? " If it requires TLS or SASL, set security.protocol." : "",
