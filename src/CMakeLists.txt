@@ -141,12 +141,6 @@ highwater_room(tools/verify DEPS protocol/messages protocol/records machines/log
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
 
-set(record_tools console_consumer console_producer console_share_consumer consumer_perf_test dump_log e2e_latency producer_perf_test)
-list(TRANSFORM record_tools PREPEND tools/)
-list(REMOVE_ITEM tool_rooms ${record_tools} tools/topics)
-highwater_compile_together(tools_records ${record_tools})
-highwater_compile_together(tools_admin ${tool_rooms})
-
 # The program, a room for each kind of its verbs. Everything above can be used without it.
 set(version_source ${CMAKE_BINARY_DIR}/generated/version.cc)
 add_custom_target(version BYPRODUCTS ${version_source} COMMAND ${CMAKE_COMMAND} -DVERSION=${PROJECT_VERSION}
@@ -196,3 +190,9 @@ foreach(list ${module_lists})
 endforeach()
 get_property(service_verbs GLOBAL PROPERTY highwater_verbs)
 highwater_services_program(highwater-services ${service_verbs})
+
+set(record_tools console_consumer console_producer console_share_consumer consumer_perf_test dump_log e2e_latency producer_perf_test)
+list(TRANSFORM record_tools PREPEND tools/)
+list(REMOVE_ITEM tool_rooms ${record_tools} tools/topics)
+highwater_compile_together(tools_records ${record_tools} tools/verify)
+highwater_compile_together(tools_admin ${tool_rooms} tools/balance tools/status)

@@ -4,11 +4,11 @@
 set(HIGHWATER_COLD_LEVEL "-Oz" CACHE STRING "optimization of the code that runs per administrative request or at the start")
 set(HIGHWATER_UNOPTIMIZED "" CACHE STRING "regular expression of the targets to compile file by file at -O0, for quick edits")
 
-# Regular expressions of target names.
+# Regular expressions of target names. CMake allows nine groups in each list.
 set(highwater_cold_targets
   "^tools" "^highwater$" "^node_(config|format|init|process|scripts|launcher|daemon)$" "^auth_" "_cold$"
-  "^machines_(sasl|auto_balance)$" "^client_(admin|health|balance)$" "^sim_(checked|world)$"
-  "^engine_(membership|quorum|auto_balance|liveness|log_dirs|repair|controller|in_sync)$"
+  "^machines_(sasl|auto_balance|raft)$" "^client_(admin|health|balance)$" "^sim_(checked|world)$"
+  "^engine_(membership|quorum|auto_balance|liveness|raft|log_dirs|repair|controller|in_sync)$"
   "^services_(main|cli|console)$" "^services_registry_(cli|compatibility)$" "^services_connect_(cli|config|cluster|rest)$"
   "^services_sql_(syntax|catalog|plan|engine|testing|shell)$")
 # Tests run against the optimized product code. Optimizing them would cost far more than it saves when they run.

@@ -68,7 +68,7 @@ Outcome<Ends> ask_ends(Session& session, const std::vector<TopicDescription>& pl
   return Ends{*first, *next};
 }
 
-Outcome<void> list(const Target& target, const Arguments& arguments) {
+Outcome<void> list_topics(const Target& target, const Arguments& arguments) {
   const Outcome<std::set<std::string>> names = known_topics(*target.session);
   if (!names) return std::unexpected(names.error());
   std::vector<std::string> wanted;
@@ -99,7 +99,7 @@ Outcome<void> list(const Target& target, const Arguments& arguments) {
 }
 
 // Refuses a name that nobody knows, with the nearest one.
-Outcome<void> find(const Target& target, const std::string& name) {
+Outcome<void> find_topic(const Target& target, const std::string& name) {
   const Outcome<std::set<std::string>> names = known_topics(*target.session);
   if (!names) return std::unexpected(names.error());
   if (!names->contains(name)) return unlisted_topic(*target.session, name, *names);
@@ -107,7 +107,7 @@ Outcome<void> find(const Target& target, const std::string& name) {
 }
 
 Outcome<void> show(const Target& target, const std::string& name) {
-  if (auto found = find(target, name); !found) return found;
+  if (auto found = find_topic(target, name); !found) return found;
   const auto plans = describe_topics(*target.session, {name}, std::nullopt);
   if (!plans) return std::unexpected(plans.error());
   const Outcome<Ends> ends = ask_ends(*target.session, *plans);
@@ -181,7 +181,7 @@ Outcome<void> create(const Target& target, const Arguments& arguments, const std
 }
 
 Outcome<void> remove(const Target& target, const std::string& name) {
-  if (auto found = find(target, name); !found) return found;
+  if (auto found = find_topic(target, name); !found) return found;
   Session& session = *target.session;
   if (auto deleted = session.call("deleteTopics", admin::delete_topic(session.admin(), name)); !deleted) return deleted;
   say("Deleted topic '{}'.\n", shown(name));
@@ -192,7 +192,7 @@ Outcome<void> work(const Arguments& arguments) {
   const Outcome<Target> target = open_target(arguments);
   if (!target) return std::unexpected(target.error());
   const std::string name = arguments.text("topic").value_or("");
-  if (arguments.command() == "list") return list(*target, arguments);
+  if (arguments.command() == "list") return list_topics(*target, arguments);
   if (arguments.command() == "show") return show(*target, name);
   return arguments.command() == "create" ? create(*target, arguments, name) : remove(*target, name);
 }

@@ -50,7 +50,7 @@ Outcome<std::vector<std::string>> chosen_groups(Session& session, const Options&
   return names;
 }
 
-Outcome<void> list(Session& session, const Options& options) {
+Outcome<void> list_groups(Session& session, const Options& options) {
   const auto wanted_states = parse_names(options, "state", "state", states);
   const auto wanted_types = parse_names(options, "type", "types", types);
   if (!wanted_types) return std::unexpected(wanted_types.error());
@@ -99,7 +99,7 @@ Outcome<void> remove_groups(Session& session, const std::vector<std::string>& gr
 Outcome<void> work(const Options& options) {
   const auto session = open_group_session(options);
   if (!session) return std::unexpected(session.error());
-  if (options.has("list")) return list(**session, options);
+  if (options.has("list")) return list_groups(**session, options);
   if (options.has("delete-offsets")) {
     const auto group = options.text("group");
     if (!group) return std::unexpected(group.error());

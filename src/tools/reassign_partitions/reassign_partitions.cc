@@ -113,7 +113,7 @@ std::string told(const std::map<PartitionName, Refusal>& refusals) {
   return fmt::format("{}", fmt::join(lines, "\n"));
 }
 
-Outcome<void> list(Session& session) {
+Outcome<void> list_reassignments(Session& session) {
   const auto moves = ask_moves(session, {});
   if (!moves) return std::unexpected(moves.error());
   say("{}\n", moves->empty() ? "No partition reassignments found." : "Current partition reassignments:");
@@ -388,7 +388,7 @@ Outcome<void> act(const Options& options) {
   if (!connection) return std::unexpected(connection.error());
   const auto session = Session::open(*connection);
   if (!session) return std::unexpected(session.error());
-  if (options.has("list")) return list(**session);
+  if (options.has("list")) return list_reassignments(**session);
   if (options.has("generate")) return generate(**session, options);
   const Outcome<PlanFile> file = read_plan(options);
   if (!file) return std::unexpected(file.error());

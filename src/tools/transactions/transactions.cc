@@ -77,7 +77,7 @@ PartitionName partition_of(const Arguments& arguments) {
   return {*arguments.text("--topic"), *arguments.integer("--partition")};
 }
 
-Outcome<void> list(Session& session, const Arguments& arguments) {
+Outcome<void> list_transactions(Session& session, const Arguments& arguments) {
   const auto found =
       list_transactions(session, {.longer_than_ms = arguments.long_integer("--duration-filter"),
                                   .id_pattern = arguments.text("--transactional-id-pattern").value_or(""),
@@ -197,7 +197,7 @@ Outcome<void> work(const Arguments& arguments) {
   const auto session = Session::open(*connection);
   if (!session) return std::unexpected(session.error());
   const std::string_view command = arguments.command();
-  if (command == "list") return list(**session, arguments);
+  if (command == "list") return list_transactions(**session, arguments);
   if (command == "describe") return describe(**session, arguments);
   if (command == "describe-producers") return tell_producers(**session, arguments);
   if (command == "abort") return abort(**session, arguments);
