@@ -17,7 +17,6 @@ namespace highwater::sim {
 namespace {
 
 constexpr Duration look_interval = Duration::from_ms(100);
-constexpr Duration markers_written = Duration::from_ms(300);  // after the answer to EndTxn
 constexpr Duration between_stops = Duration::from_ms(300);
 constexpr Duration until_started = Duration::from_seconds(100'000);  // by this class, and not by the supervisor
 // For damage that flaw() cannot see: to indexes, or whole batches that a compacted log has lost.
@@ -68,11 +67,7 @@ std::optional<std::string> ReplicaDamage::strike(const FaultRule& rule, Random d
     return victim_->name();
   }
   older_ = copy_files(victim_->machine().disk(), folder_);
-  after(Duration::from_ms(draws_.between(200, 1'500)), [this] {
-    workload_->replicas = ReplicaPresence::leaving;
-    when([this] { return workload_->tables_changing == 0; },
-         [this] { after(markers_written, [this] { take_down(); }); });
-  });
+  after(Duration::from_ms(draws_.between(200, 1'500)), [this] { take_down(); });
   return victim_->name();
 }
 
@@ -108,9 +103,7 @@ bool ReplicaDamage::choose_metadata_log() {
 // The victim is the last broker to stop, and so the last leader. A sole controller outlasts it.
 void ReplicaDamage::take_down() {
   const auto count = has_ended_ ? 0 : static_cast<std::size_t>(std::max<std::int64_t>(rule_.amount.draw(draws_), 1));
-  // A table keeper's replica is away for longer than delete.retention.ms. If a crash hid the loss of its newest
-  // tombstones, it would never get them again (docs/repair.md, Limits).
-  is_crash_ = draws_.below(2) == 0 && !place_.topic.starts_with("kt");
+  is_crash_ = draws_.below(2) == 0;
   down_.clear();
   for (auto node = nodes_.rbegin(); node != nodes_.rend(); ++node)
     if (*node != victim_ && down_.size() + 1 < count) down_.push_back(*node);
@@ -133,7 +126,6 @@ void ReplicaDamage::take_down() {
 
 // Mostly the victim returns first after a stop and last after a crash: Kafka's rules elect it then.
 void ReplicaDamage::harm_and_start() {
-  workload_->replicas = ReplicaPresence::away;
   if (!has_ended_) note_harm(damage_files(victim_->machine().disk(), folder_, older_, draws_));
   const Duration lasts = Duration::from_us(rule_.for_us.draw(draws_));
   const bool is_victim_last = is_crash_ == (draws_.below(4) != 0);
@@ -165,7 +157,6 @@ void ReplicaDamage::await_repair() {
     return last_flaw_.empty();
   };
   when(is_whole, [this, is_whole] {
-    workload_->replicas = ReplicaPresence::present;
     after(scrubbed_within, [this, is_whole] {
       when(is_whole, [this] {
         victim_ = nullptr;

@@ -17,9 +17,8 @@ constexpr int idle_polls_max = 12;
 constexpr std::uint64_t recent_keys = 6;  // older ones never change again, so that a loss or a return stays visible
 constexpr Duration delete_retention = Duration::from_seconds(1);
 
-// Changes a table in transactions, in a compacted log whose tombstones and markers soon go. A replica that is away for
-// longer than delete.retention.ms misses them, in Kafka too. So while one is away, this client writes only filler
-// records, which keep the others compacting.
+// Changes a table in transactions, in a compacted log whose tombstones and markers soon go: sooner than a replica
+// that is away returns. Filler records roll the segments, so that the others keep compacting.
 class TableKeeper : public io::sim::Program {
  public:
   TableKeeper(io::sim::Process& process, Workload& workload, Random random)
@@ -62,13 +61,10 @@ class TableKeeper : public io::sim::Program {
   }
 
   io::Task<void> keep() {
-    Workload& workload = client_.workload();
     std::unique_ptr<client::Producer> producer;
     while (client_.writing()) {
       co_await client_.pause(10, 120);
-      if (workload.replicas == ReplicaPresence::away) co_await fill();
-      if (workload.replicas != ReplicaPresence::present) continue;
-      ++workload.tables_changing;
+      if (client_.random().below(2) == 0) co_await fill();
       bool has_ended = producer != nullptr;
       if (has_ended) has_ended = co_await transact(*producer);
       while (!has_ended) {  // the next producer ends what the last left open
@@ -77,7 +73,6 @@ class TableKeeper : public io::sim::Program {
         has_ended = taken.has_value();
         co_await client_.pause(10, 120);
       }
-      --workload.tables_changing;
       if (client_.random().below(4) == 0) (void)co_await read();
     }
   }

@@ -65,9 +65,6 @@ struct Streaming {
   bool is_finished = false;  // every task has its owner
 };
 
-// Whether the fault `damage` has taken nodes down, or waits for the table keepers to do so.
-enum class ReplicaPresence : std::uint8_t { present, leaving, away };
-
 // Shared by the clients of one cluster and by the run that watches them; outlives the world.
 struct Workload {
   History* history = nullptr;
@@ -95,8 +92,6 @@ struct Workload {
   Atomic atomic;
   std::uint64_t keepers = 0;
   std::uint64_t table_keepers = 0;
-  std::uint64_t tables_changing = 0;  // in an open transaction
-  ReplicaPresence replicas = ReplicaPresence::present;
   std::string damaged_node;      // until it is repaired
   std::uint64_t next_scram = 0;  // the same, of a few thousand
   compress::ContextShelf shelf;  // for records that clients read

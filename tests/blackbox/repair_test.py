@@ -270,9 +270,11 @@ class RepairTest(unittest.TestCase):
         self.nodes[1].kill()
         flip([last_byte(batches(self.nodes[1], f"{topic}-0")[1]) for topic in ("marker", "tombstone", "refused")])
 
+        fillers = itertools.count()  # with equal keys, broker 1 would meet a gap and copy the log instead of repairing it
+
         def has_compacted(topic):
             with Connection(self.nodes[2].port) as connection:
-                connection.produce_batch(topic, 0, damage.keyed_batch([(b"filler", b"f" * 2000)]))
+                connection.produce_batch(topic, 0, damage.keyed_batch([(b"filler-%d" % next(fillers), b"f" * 2000)]))
             logs = [log_bytes(self.nodes[number], f"{topic}-0") for number in (2, 3)]
             return all(log and struct.unpack_from(">q", log)[0] >= 2 for log in logs)
 
@@ -286,6 +288,27 @@ class RepairTest(unittest.TestCase):
             self.assertEqual([value for value in read if not value.startswith(b"f")], values(count), topic)
             wait_in_sync(self.cluster, topic)
             self.assert_equal_replicas(topic)
+
+    def test_a_replica_that_was_away_while_a_tombstone_was_removed_does_not_keep_the_key(self):
+        self.start(scrub=False, brokers=2, log_cleaner_backoff_ms="50")
+        away, leader = self.nodes[1], self.nodes[2]
+        damage.create(self.cluster, "table", [[2, 1]], {"cleanup.policy": "compact", "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0.01"})
+        damage.write(self.cluster, "table", 0, [damage.keyed_batch([(b"key", b"deleted")]), *keyed(15)])
+        damage.wait_checkpointed(away, "table-0")
+        away.stop()
+        with Connection(leader.port) as connection:
+            self.assertEqual(connection.produce_batch("table", 0, damage.keyed_batch([(b"key", None)]))[0], 0)
+
+            def has_compacted():
+                connection.produce_batch("table", 0, damage.keyed_batch([(b"filler", b"f" * 2000)]))
+                return (log := log_bytes(leader, "table-0")) and b"\x06key" not in log
+
+            until(PATIENCE, "the removal of the tombstone", has_compacted)
+        away.start()
+        wait_in_sync(self.cluster, "table")
+        self.assertEqual([value for value in damage.read_committed(away, "table", 16) if not value.startswith(b"f")], values(15))
+        self.assertEqual(away.process.output.count("table-0 is copied again"), 1)
+        self.assert_equal_replicas("table")
 
     def test_a_sole_replica_reports_lost_batches_until_the_loss_is_accepted(self):
         self.start(scrub=False, brokers=1, transaction_state_log_replication_factor="1", transaction_state_log_min_isr="1")

@@ -60,6 +60,12 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   if (partition == nullptr) co_return;
   const ByteView records = data.records.has_value() ? data.records->view() : ByteView{};
   LeaderResponse answer{leader_, asked.leader_epoch, asked.offset, data.high_watermark, data.log_start_offset};
+  const bool is_compacted = partition->store().settings().cleanup_compact;
+  if (is_compacted) {
+    const bool may_append = co_await may_append_compacted(id, records, answer);
+    partition = find(id);
+    if (!may_append || partition == nullptr) co_return;
+  }
   CopyOutcome outcome = partition->copy(records, answer);
   if (outcome.kind == Kind::begins_before) {
     const ErrorCode error = co_await restart(id, outcome.first);
@@ -71,6 +77,7 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   }
   switch (outcome.kind) {
     case Kind::copied:
+      if (is_compacted) note_appended_compacted(*partition, data.high_watermark);
       if (outcome.bytes == 0) {
         // Batches of a newer epoch than ours: the metadata will tell.
         if (!records.empty()) rest(id);

@@ -52,7 +52,7 @@ void LeaderLoop::follow(const Partition& partition) {
   const auto [place, is_new] = followed_.try_emplace(id);
   due_.insert(id);
   if (!is_new && place->second.epoch == partition.leader_epoch()) return;
-  place->second = {.epoch = partition.leader_epoch()};
+  place->second = {.epoch = partition.leader_epoch(), .catch_up = place->second.catch_up};
   has_newcomers_ = true;
   std::erase_if(resting_, [&](const auto& one) { return one.second == id; });
   wake();

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/fetcher/catch_up.h"
 #include "engine/fetcher/fetch_session.h"
 #include "engine/fetcher/options.h"
 #include "engine/replica_manager/replica_manager.h"
@@ -70,6 +71,7 @@ class LeaderLoop {
   struct Followed {
     Epoch epoch = no_epoch;
     std::uint32_t failures = 0;  // in a row
+    CatchUp catch_up = {};       // of a compacted log
   };
   // Not on the disk yet, and asked beyond already.
   struct Ahead {
@@ -95,6 +97,11 @@ class LeaderLoop {
   io::Task<void> copy(TopicPartition id, FetchWish asked, const PartitionData& data);
   void take_error(const TopicPartition& id, std::int16_t code);
   io::Task<void> cut_differing();
+
+  // compacted.cc
+  io::Task<bool> may_append_compacted(TopicPartition id, ByteView records, LeaderResponse answer);
+  io::Task<void> copy_again(TopicPartition id, Offset start);
+  void note_appended_compacted(const Partition& partition, Offset high_watermark);
 
   // range.cc
   io::Task<void> come_back_into_range();

@@ -1,6 +1,7 @@
 #include "engine/replica_manager/log_truncator.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "protocol/records/batch_scan.h"
@@ -27,12 +28,13 @@ io::Task<Offset> end_of_whole_batches(LogStore& store, Offset end) {
 
 }  // namespace
 
-LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-                           SetAside& set_aside)
+LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogFolders& folders,
+                           SetAside& set_aside, SuspectMonitor& suspects)
     : logger_(std::move(logger)),
       partitions_(partitions),
-      log_dirs_(log_dirs),
+      folders_(folders),
       set_aside_(set_aside),
+      suspects_(suspects),
       tasks_(reactor.ready()) {}
 
 void LogTruncator::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
@@ -40,7 +42,12 @@ void LogTruncator::truncate(const TopicPartition& partition, Offset end, Reply<E
 }
 
 void LogTruncator::restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply) {
-  request(partition, {std::min<Offset>(start, 0), start}, std::move(reply));
+  Cut wanted{std::min<Offset>(start, 0), start};
+  if (const auto serving = partitions_.serving(partition); serving.has_value() && (*serving)->is_online()) {
+    const LogStore& store = (*serving)->partition->store();
+    wanted.copies_again = store.settings().cleanup_compact && std::max(start, store.start()) < store.end();
+  }
+  request(partition, wanted, std::move(reply));
 }
 
 // The copy comes before begin_truncation(), which lowers the high watermark and so forgets what was committed.
@@ -55,7 +62,8 @@ void LogTruncator::request(const TopicPartition& id, Cut wanted, Reply<ErrorCode
 
 io::Task<void> LogTruncator::set_aside_first(TopicPartition id, Epoch leader_epoch, Cut wanted,
                                              Reply<ErrorCode> reply) {
-  const auto reason = wanted.new_start.has_value() ? SetAside::Reason::deleted : SetAside::Reason::diverged;
+  auto reason = wanted.new_start.has_value() ? SetAside::Reason::deleted : SetAside::Reason::diverged;
+  if (wanted.copies_again) reason = SetAside::Reason::outdated;
   const bool is_secured = co_await set_aside_.secure(id, leader_epoch, wanted.end, reason);
   if (is_secured) {
     begin(id, wanted, std::move(reply));
@@ -79,6 +87,21 @@ void LogTruncator::begin(const TopicPartition& id, Cut wanted, Reply<ErrorCode> 
     return;
   }
   tasks_.spawn(run(id, wanted, std::move(reply)));
+}
+
+// Before anything is dropped: a partial copy must not lead, also after a crash.
+io::Task<bool> LogTruncator::mark_suspect(HostedPartition& hosted) {
+  const Partition::Identity& identity = hosted.partition->identity();
+  const std::string reason = "its compacted log is being copied again";
+  const bool is_marked = co_await folders_.mark_suspect(identity.path, reason);
+  if (!is_marked || hosted.state != HostedPartition::State::open) co_return false;
+  hosted.future.reset();  // a move would take the old segments along
+  suspects_.on_marked(hosted, reason);
+  logger_.warn(
+      "{}-{} is copied again from broker {}, which may have removed tombstones or transaction markers behind offset {} "
+      "(delete.retention.ms). This replica does not lead until it is back in sync",
+      identity.topic, identity.id.index, hosted.partition->followed_leader(), hosted.partition->store().end() - 1);
+  co_return true;
 }
 
 io::Task<bool> LogTruncator::cut(Partition& partition, Cut wanted) {
@@ -105,9 +128,14 @@ io::Task<void> LogTruncator::run(TopicPartition id, Cut wanted, Reply<ErrorCode>
   }
   const Partition::Identity& identity = partition.identity();
   const LogDirs::LogEnd cut_log{{identity.directory, identity.topic, id.index}, wanted.end};
-  auto lowered = co_await log_dirs_.lower_ends(cut_log);
+  bool is_marked = true;
+  if (wanted.copies_again) is_marked = co_await mark_suspect(hosted);
+  Result<void> lowered;
+  if (is_marked) lowered = co_await folders_.log_dirs().lower_ends(cut_log);
   ErrorCode error = ErrorCode::kafka_storage_error;
-  if (lowered.has_value()) {
+  if (!is_marked) {
+    logger_.error("{} is not copied again yet, because it cannot be marked as suspect", identity.path);
+  } else if (lowered.has_value()) {
     if (partition.compacted_to.has_value()) partition.compacted_to = std::min(*partition.compacted_to, wanted.end);
     const bool done = co_await cut(partition, wanted);
     if (done) error = ErrorCode::none;

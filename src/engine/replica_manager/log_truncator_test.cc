@@ -304,5 +304,58 @@ TEST_CASE("a follower's log that begins anew further back is opened again after 
   rig.run(append_at_seven);
 }
 
+io::Task<void> copy_compacted_log_again(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  LogStore& store = node.host().find(test_partition())->store();
+  assign(node, test_node_id, 2);
+  for (Offset end = 10; end < 14; ++end) {
+    const bool rolled = co_await store.roll_at(end);
+    REQUIRE(rolled);
+    (void)co_await node.append(one_record("old"));
+  }
+  co_await write_checkpoints(node);
+  assign(node, 2, 3);
+  configs::TopicSettings compacted;
+  compacted.cleanup_compact = true;
+  node.host().configure(test_partition().topic_id, compacted);
+  auto restarted = restart(node, 0);
+  while (node.host().find(test_partition())->kept_end() > 0) co_await pause(node, Duration::from_us(10));
+  node.moving = true;  // tells the test
+  const ErrorCode error = co_await std::move(restarted);
+  CHECK(error == ErrorCode::none);
+  CHECK(store.end() == 0);
+  const SetAsideFiles files = co_await set_aside_files(node);
+  CHECK(files == SetAsideFiles{{0, std::vector<std::string>(14, "old")}});
+  assign(node, test_node_id, 4);
+  CHECK_FALSE(node.host().find(test_partition())->leads());
+  node.stopped = true;
+}
+
+io::Task<void> lead_only_with_all_records(TestNode& node) {
+  co_await node.start(1, 5);
+  const Partition& partition = *node.host().find(test_partition());
+  REQUIRE(partition.online());
+  CHECK(partition.store().start() == 0);
+  CHECK((partition.store().end() == 14 || !partition.leads()));
+  const Offset end = partition.store().end();
+  CHECK(std::cmp_equal(partition.store().segment_count(), std::max<Offset>(end - 9, 1)));
+}
+
+TEST_CASE("a compacted log that is copied again is set aside, and never leads with a part of its records") {
+  bool is_done = false;
+  for (std::uint64_t seed = 1; !is_done; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(seed < 1000);
+    Rig rig(seed);
+    const TestNode& node = rig.start(copy_compacted_log_again);
+    while (!node.moving) rig.world.run_for(Duration::from_us(100));
+    rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed) * 200));
+    is_done = node.stopped;
+    rig.machine.power_cut();
+    rig.machine.boot();
+    rig.run(lead_only_with_all_records);
+  }
+}
+
 }  // namespace
 }  // namespace highwater::engine

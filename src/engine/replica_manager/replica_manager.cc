@@ -124,7 +124,6 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   ReadProcessor reads{reactor, partitions, deadlines, followers, lease};
   QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
-  LogTruncator truncator{reactor, logger, partitions, log_dirs, set_aside};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
   LogFlusher flusher{reactor, partitions, store.written};
@@ -136,6 +135,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   LogOpener log_opener{partition_deps(), health, folders, move_recovery, opener_options(options)};
   ReplicaRemover remover{reactor, partitions, health, folders, reads, *this};
   ReplicaOpener opener{reactor, partitions, health, log_opener, reads, remover};
+  LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
   ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, reads, opener, cleaner};
   LogCloser closer{reactor, logger, partitions, health};
   io::TaskGroup tasks{reactor.ready()};

@@ -35,6 +35,7 @@ class ReplicaOpener {
   // Returns the logs opened since the last call that are not in their assigned directory, and the suspect
   // ones that the metadata does not show as lost.
   std::vector<MisplacedLog> take_misplaced();
+  SuspectMonitor& suspects() { return suspects_; }
 
  private:
   void begin_now_or_later(TopicPartition id);

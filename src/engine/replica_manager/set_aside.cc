@@ -53,12 +53,17 @@ std::uint64_t least_bytes_from(const LogStore& store, Offset from) {
 }
 
 // What a file that has `written` bytes may grow by.
-std::uint64_t room_for(SetAside::Reason reason, const io::DiskSpace& space, std::uint64_t written) {
+std::uint64_t room_for(SetAside::Reason reason, bool may_fail, const io::DiskSpace& space, std::uint64_t written) {
   const bool is_deleted = reason == SetAside::Reason::deleted;
-  const std::uint64_t reserve =
-      is_deleted ? space.total_bytes / 2 : std::min(space.total_bytes / 20, reserve_bytes_max);
+  const std::uint64_t reserve = may_fail ? space.total_bytes / 2 : std::min(space.total_bytes / 20, reserve_bytes_max);
   const std::uint64_t room = space.usable_bytes - std::min(space.usable_bytes, reserve);
   return is_deleted ? std::min(room, deleted_bytes_max - std::min(written, deleted_bytes_max)) : room;
+}
+
+bool is_optional(SetAside::Reason reason, const HostedPartition& hosted) {
+  const NodeId self = hosted.partition->identity().self;
+  const auto others = std::ranges::count_if(hosted.assignment.in_sync, [self](NodeId node) { return node != self; });
+  return reason == SetAside::Reason::deleted || (reason == SetAside::Reason::outdated && others >= 2);
 }
 
 auto io_failure(std::string_view what, io::IoError error) {
@@ -93,6 +98,7 @@ io::Task<bool> SetAside::secure(TopicPartition id, Epoch leader_epoch, Offset fr
     if (copy.state == Copy::State::failed && reactor_.now() < copy.finished + retry_delay) co_return false;
   }
   copies_[id] = {from, partition.store().end(), leader_epoch, reason};
+  copies_[id].is_optional = is_optional(reason, *hosted);
   queue_.push_back(id);
   if (queue_.size() == 1) tasks_.spawn(work());
   for (const Instant limit = reactor_.now() + wait_max; reactor_.now() < limit;) {
@@ -147,13 +153,19 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
                  written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
+  const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
+  if (copy.reason == Reason::outdated && (written || may_drop)) {
+    logger_.warn("The leader's compacted log replaces {}. They may include deleted keys, and are {}", records,
+                 written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
+    co_return;
+  }
   ++(written ? counters_.truncations : counters_.failures);
   if (written) {
     logger_.error(
         "The leader lacks {}, which are committed below offset {}. They are set aside in {} for {} ms; "
         "`highwater produce TOPIC --segment FILE` writes them again",
         records, partition.high_watermark(), path, options_.retention.ms());
-  } else if (partition.store().settings().unclean_leader_election) {
+  } else if (may_drop) {
     logger_.error(
         "The leader lacks {}, and they cannot be set aside: {}. They are dropped, as "
         "unclean.leader.election.enable allows",
@@ -161,9 +173,9 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   } else {
     copy.state = Copy::State::failed;
     logger_.error(
-        "The leader lacks {}, and they cannot be set aside: {}. This replica keeps them and stays out of sync. Free "
+        "The leader {} {}, and they cannot be set aside: {}. This replica keeps them and stays out of sync. Free "
         "space in {}, or set unclean.leader.election.enable for the topic to drop them",
-        records, written.error().text, root_of(partition));
+        copy.reason == Reason::outdated ? "must replace" : "lacks", records, written.error().text, root_of(partition));
   }
 }
 
@@ -203,7 +215,7 @@ io::Task<Result<std::uint64_t>> SetAside::write_batches(HostedPartition& hosted,
     if (read->bytes == 0) break;
     if (read->next_offset <= limits.from) co_return failure(fmt::format("offset {} is damaged", limits.from));
     const std::uint64_t needed = std::max<std::uint64_t>(read->bytes, expected - std::min(expected, written));
-    if (needed > room_for(copy.reason, *space, written))
+    if (needed > room_for(copy.reason, copy.is_optional, *space, written))
       co_return failure(fmt::format("{} bytes or more exceed the space for that", written + needed));
     const auto status = co_await file.write(written, std::move(read->slices));
     if (!status) co_return io_failure("writing to " + root, status.error());

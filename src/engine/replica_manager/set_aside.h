@@ -23,7 +23,8 @@ class SetAside {
     std::uint64_t failures = 0;     // attempts for such truncations
   };
   // diverged: the leader lacks the records. deleted: they lie below its log start offset, which is usually no loss.
-  enum class Reason : std::uint8_t { diverged, deleted };
+  // outdated: a compacted log is copied again, which is a loss only if the leader's log turns out to be damaged.
+  enum class Reason : std::uint8_t { diverged, deleted, outdated };
 
   SetAside(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Options options);
 
@@ -44,6 +45,7 @@ class SetAside {
     Reason reason = Reason::diverged;
     State state = State::pending;
     Instant finished = {};
+    bool is_optional = false;  // the records are dropped even if it fails
   };
 
   bool is_current(const TopicPartition& id, const Copy& copy) const;

@@ -84,11 +84,22 @@ void SuspectMonitor::on_opened(HostedPartition& hosted) {
     if (suspects_.contains(id)) note_sound(hosted);
     return;
   }
+  if (watch(hosted)) log_suspicion(logger_, hosted);
+}
+
+void SuspectMonitor::on_marked(HostedPartition& hosted, std::string reason) {
+  if (!hosted.is_suspect()) hosted.suspicion = Suspicion{.reason = std::move(reason)};
+  hosted.partition->is_suspect = true;
+  watch(hosted);
+}
+
+bool SuspectMonitor::watch(HostedPartition& hosted) {
+  const TopicPartition id = hosted.assignment.partition;
   on_assigned(hosted);
   restored_.erase(id);
-  if (!suspects_.insert(id).second) return;
-  log_suspicion(logger_, hosted);
+  const bool is_new = suspects_.insert(id).second;
   if (!std::exchange(is_running_, true)) tasks_.spawn(run());
+  return is_new;
 }
 
 void SuspectMonitor::on_assigned(HostedPartition& hosted) {

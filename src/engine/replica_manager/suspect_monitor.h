@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "engine/partition/hosted_partitions.h"
@@ -23,12 +24,16 @@ class SuspectMonitor {
 
   // Call after each attempt to open a log.
   void on_opened(HostedPartition& hosted);
+  // Call when an open log has got the suspect marker.
+  void on_marked(HostedPartition& hosted, std::string reason);
   // Call after each new assignment.
   static void on_assigned(HostedPartition& hosted);
   // Appends what the controller has yet to learn.
   void add_reports(std::vector<MisplacedLog>& reports);
 
  private:
+  // False if it is watched already.
+  bool watch(HostedPartition& hosted);
   io::Task<void> run();
   void check_closed(HostedPartition& hosted);
   io::Task<void> clear(HostedPartition& hosted);

@@ -225,6 +225,7 @@ io::Task<Result<void, StoreError>> LogStore::restart_at(Offset offset) {
   if (state_ != State::ready) co_return std::unexpected(StoreError::fenced);
   state_ = State::repairing;
   ++cuts_;
+  const bool reuses_offsets = offset < end();
   std::vector<std::string> paths;
   while (!segments_.empty()) {
     retire(std::move(segments_.back()), paths);
@@ -238,12 +239,18 @@ io::Task<Result<void, StoreError>> LogStore::restart_at(Offset offset) {
   io::FileSystem& files = shared_.files.file_system();
   for (std::string& path : paths) {
     auto removed = co_await files.remove(path);
+    // Newest first and one at a time, so that a power cut leaves a prefix of the log and no gap.
+    if (removed.has_value() && reuses_offsets && path.ends_with(suffix::log))
+      removed = co_await shared_.files.sync_directory(directory_);
     if (removed.has_value() || removed.error() == IoError::not_found) continue;
     fence(fmt::format("removing {} failed: {}", path, io::io_error_text(removed.error())));
     co_return std::unexpected(StoreError::fenced);
   }
   files_begin_ = offset;
-  auto begun = co_await begin_segment(*segments_.back());
+  IoStatus begun;
+  // That removes the snapshot of the last clean stop, which belongs to no segment.
+  if (reuses_offsets) begun = co_await rebuild_producers();
+  if (begun.has_value()) begun = co_await begin_segment(*segments_.back());
   if (!begun.has_value()) {
     fence(fmt::format("restarting {} failed: {}", directory_, io::io_error_text(begun.error())));
     co_return std::unexpected(StoreError::fenced);
