@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/integrity/checked_read.h"
+#include "engine/integrity/epoch_check.h"
 #include "engine/integrity/refused_read.h"
 #include "foundation/base/planted.h"
 
@@ -49,9 +50,10 @@ class Budget {
 
 }  // namespace
 
-ReadProcessor::ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines,
+ReadProcessor::ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
                              FollowerMonitor& followers, LeaderLease& lease)
     : reactor_(reactor),
+      logger_(std::move(logger)),
       partitions_(partitions),
       deadlines_(deadlines),
       followers_(followers),
@@ -170,6 +172,7 @@ bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>&
     if (call.options.replica == repairing_replica && is_refused(**serving)) return false;
     Partition& partition = *(*serving)->partition;
     const Partition::ReadBounds bounds = partition.prepare_read(part, call.options, outcomes[i]);
+    if (call.options.replica >= 0 && outcomes[i].diverging.has_value()) return false;  // see check_divergence()
     if (!bounds.readable || is_throttled(partition, call.options)) continue;
     const ReadLimits limits = budget.limits(part, bounds.upper);
     auto found = partition.store().try_read(limits);
@@ -203,7 +206,18 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       continue;
     }
     Partition& partition = *hosted.partition;
-    const Partition::ReadBounds bounds = partition.prepare_read(part, options, outcome);
+    Partition::ReadBounds bounds = partition.prepare_read(part, options, outcome);
+    if (options.replica >= 0 && outcome.diverging.has_value()) {
+      hosted.users.begin();
+      const CheckedDivergence divergence = co_await check_divergence(partition, part, *outcome.diverging);
+      if (divergence.has_corrected_epochs)
+        logger_.warn("The leader epochs of {} disagreed with its batches and with broker {}; they were made anew",
+                     partition.identity().path, options.replica);
+      outcome = {};
+      bounds = partition.prepare_read(part, options, outcome);
+      if (outcome.diverging.has_value() && divergence.later.has_value()) outcome.diverging = divergence.later;
+      hosted.users.end();
+    }
     if (!bounds.readable || is_throttled(partition, options)) continue;
     hosted.users.begin();
     const ReadLimits limits = budget.limits(part, bounds.upper);

@@ -20,8 +20,8 @@ namespace highwater::engine {
 
 class ReadProcessor final : private io::TurnEndHook {
  public:
-  ReadProcessor(io::Reactor& reactor, HostedPartitions& partitions, Deadlines& deadlines, FollowerMonitor& followers,
-                LeaderLease& lease);
+  ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
+                FollowerMonitor& followers, LeaderLease& lease);
 
   // A non-zero `watch` identifies the read for cancel().
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -89,6 +89,7 @@ class ReadProcessor final : private io::TurnEndHook {
   static bool is_worth_reading(const Call& call);
 
   io::Reactor& reactor_;
+  Logger logger_;
   HostedPartitions& partitions_;
   Deadlines& deadlines_;
   FollowerMonitor& followers_;

@@ -121,7 +121,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   AppendProcessor appends{reactor, partitions, deadlines};
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
-  ReadProcessor reads{reactor, partitions, deadlines, followers, lease};
+  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease};
   QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
