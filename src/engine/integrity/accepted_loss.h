@@ -1,11 +1,13 @@
 // Makes a log with damaged or missing batches usable again, by giving up their records. The log must be closed. Each
 // lost range becomes an empty batch, as compaction leaves one, so that the records behind it keep their offsets and no
-// gap remains. Damage at the end of the log is cut off. A changed segment is kept as `N.log.<time>.damaged`.
+// gap remains. Damage at the end of the log is cut off. Lost transaction markers are written again if their outcome is
+// known (lost_markers.h). A changed segment is kept as `N.log.<time>.damaged`.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "engine/integrity/lost_markers.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/result.h"
 #include "io/reactor.h"
@@ -21,6 +23,8 @@ struct AcceptedLoss {
     Offset past = 0;  // no_offset: the log now ends at `first`
   };
   std::vector<Range> lost;
+  // Open at a lost range, with an unknown outcome: the producer's next marker decides.
+  std::vector<LostMarkers::Transaction> undecided;
   Offset end = 0;  // of the log; 0 without segments
 };
 

@@ -118,6 +118,11 @@ class AcceptLoss {
                                                           : fmt::format("{} to {}", range.first, range.past - 1);
       fmt::print("{}: offsets {} are lost; the former {} is now {}\n", log.name, offsets, range.segment, range.kept_as);
     }
+    for (const auto& txn : loss->undecided)
+      fmt::print(
+          "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
+          "decides it\n",
+          log.name, txn.producer, txn.first);
     const auto former_end = co_await lower_checkpoints(log.root, key, loss->end);
     if (!former_end.has_value()) co_return std::unexpected(former_end.error());
     if (*former_end > loss->end)
