@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,9 @@ class LogLoader {
   io::Task<Result<void>> cut_at(std::size_t segment, std::uint64_t position);
   io::Task<Result<Offset>> drop_empty_segments(Offset end);
 
+  // segment_extents.cc
+  io::Task<void> find_shortened();
+
   // log_split.cc
   struct Piece {
     Offset base = 0;
@@ -96,6 +100,8 @@ class LogLoader {
   bool epochs_are_new_ = false;
   std::vector<Piece> pieces_;               // of a segment that must be split before the log can be loaded
   std::vector<std::string> first_orphans_;  // indexes below the first segment whose `.log` was not being deleted
+  // The closed segments of a compacted log that a power cut may have shortened. Their gaps cannot show that.
+  std::set<Offset> shortened_;
   // Of the last failure.
   OpenFailure::Cause cause_ = OpenFailure::Cause::doubt;
   std::optional<Offset> damaged_segment_;

@@ -69,6 +69,7 @@ io::Task<Result<Offset>> LogLoader::recover() {
   ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
   auto producers = co_await rebuild.run(store_.admission_, segments, segments[from]->base);
   if (!producers.has_value()) co_return std::unexpected(broken(store_.directory_, producers.error()));
+  co_await find_shortened();
   bool trusts_snapshots = false;
   for (std::size_t i = from; i < segments.size(); ++i) {
     Segment& segment = *segments[i];
@@ -95,7 +96,8 @@ io::Task<Result<Offset>> LogLoader::recover() {
     auto removed = co_await rebuild.remove_useless();
     if (!removed.has_value()) co_return std::unexpected(broken(store_.directory_, removed.error()));
     ++report_.recovered_segments;
-    const bool torn = *valid < segment.written || (has_gap_after(segment) && has_records_after(segment));
+    const bool torn = *valid < segment.written || shortened_.contains(segment.base) ||
+                      (has_gap_after(segment) && has_records_after(segment));
     if (torn) {
       auto cut = co_await cut_at(i, *valid);
       if (!cut.has_value()) co_return std::unexpected(cut.error());
@@ -214,6 +216,10 @@ io::Task<Result<void>> LogLoader::check_invalid_rest(Segment& segment, std::uint
 Result<void> LogLoader::check_segment_end(const Segment& segment) {
   const Offset end = store_.admission_.log_end();
   const Segment* next = store_.segment_after(segment.base);
+  if (shortened_.contains(segment.base)) {
+    if (lost_below_recovery_point(std::max(end, segment.base))) return std::unexpected(ends_too_early(&segment, end));
+    store_.logger_.warn("{} is shorter than when it was closed: the log ends there", segment.log.path());
+  }
   if (next != nullptr && is_compacted()) return {};
   const bool has_gap = has_gap_after(segment);
   const bool may_be_end = next == nullptr || has_gap;

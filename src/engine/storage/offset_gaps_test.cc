@@ -158,5 +158,26 @@ TEST_CASE("a missing segment is noticed after a crash during the compaction of t
   for (int start = 0; start < 2; ++start) run(box.machine, doubt_first, settings);
 }
 
+template <Offset RecoveryPoint>
+io::Task<void> open_shortened(StoreProgram& p) {
+  const auto opened = co_await p.store.open({.recovery_point = RecoveryPoint, .finds_losses = true});
+  REQUIRE(opened.has_value() == (RecoveryPoint <= 4));
+  if (opened.has_value()) CHECK(p.store.end() == 4);
+}
+
+TEST_CASE("with page-cache durability a compacted log ends in a closed segment that a power cut has shortened") {
+  constexpr const char* path = "/log/00000000000000000003.log";
+  configs::TopicSettings settings = small_segments();
+  settings.cleanup_compact = true;
+  settings.segment_ms = INT64_MAX;
+  settings.durability = configs::Durability::page_cache;
+  Box box;
+  run(box.machine, write_with_producer, settings);
+  Disk& disk = box.machine.disk();
+  REQUIRE(disk.put(path, disk.content(path)->substr(0, 570)));  // one batch
+  run(box.machine, open_shortened<5>, settings);
+  run(box.machine, open_shortened<3>, settings);
+}
+
 }  // namespace
 }  // namespace highwater::engine

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/storage/file_names.h"
+#include "engine/storage/log_loader.h"
 #include "engine/storage/log_store.h"
 #include "foundation/crypto/crc32c.h"
 #include "protocol/records/big_endian.h"
@@ -21,18 +22,34 @@ constexpr std::size_t header_bytes = 6;
 constexpr std::size_t entry_bytes = 24;
 constexpr std::size_t file_bytes_max = std::size_t{64} << 20;
 
-}  // namespace
-
 // A damaged file says nothing.
-SegmentExtents::Entries SegmentExtents::decode(ByteView file) {
-  Entries entries;
-  if (file.size() % entry_bytes != header_bytes || load_be<std::int16_t>(file.data()) != 0) return entries;
-  if (load_be<std::uint32_t>(file.data() + checksum_at) != crypto::crc32c(file.subspan(header_bytes))) return entries;
+template <class Visit>
+void for_each_extent(ByteView file, Visit visit) {
+  if (file.size() % entry_bytes != header_bytes || load_be<std::int16_t>(file.data()) != 0) return;
+  if (load_be<std::uint32_t>(file.data() + checksum_at) != crypto::crc32c(file.subspan(header_bytes))) return;
   for (std::size_t at = header_bytes; at < file.size(); at += entry_bytes) {
     const std::uint8_t* in = file.data() + at;
-    entries[load_be<std::int64_t>(in)] = {load_be<std::uint64_t>(in + 8), load_be<std::int64_t>(in + 16)};
+    visit(load_be<std::int64_t>(in), load_be<std::uint64_t>(in + 8), load_be<std::int64_t>(in + 16));
   }
+}
+
+}  // namespace
+
+SegmentExtents::Entries SegmentExtents::decode(ByteView file) {
+  Entries entries;
+  for_each_extent(file, [&entries](Offset base, std::uint64_t size, Offset next) { entries[base] = {size, next}; });
   return entries;
+}
+
+io::Task<void> LogLoader::find_shortened() {
+  shortened_.clear();
+  if (!finds_losses() || !is_compacted() || syncs_each_write()) co_return;
+  const auto file = co_await store_.shared_.files.read_file(join_path(store_.directory_, extents_name), file_bytes_max);
+  if (!file.has_value()) co_return;
+  for_each_extent(file->view(), [this](Offset base, std::uint64_t size, Offset /*next*/) {
+    const Segment& segment = *store_.segment_at(base);
+    if (segment.base == base && segment.sealed && segment.written < size) shortened_.insert(base);
+  });
 }
 
 Slice SegmentExtents::encode() const {
@@ -76,8 +93,8 @@ io::Task<void> SegmentExtents::load(const OpenPlan& plan) {
       const Entry implied{segment.written, entry->first};
       entry = implied.next < next ? entries.emplace(segment.base, implied).first : entries.end();
     }
-    // A power cut may shorten what was never synced.
-    if (entry == entries.end() || (syncs_late && next > plan.recovery_point)) {
+    // A power cut may shorten what was never synced. Recovery has cut a compacted log there.
+    if (entry == entries.end() || (syncs_late && !is_compacted && next > plan.recovery_point)) {
       if (!is_compacted) segment.extent = Segment::Extent::unknown;
       continue;
     }
