@@ -49,6 +49,8 @@ struct CompactionPass::Work {
   std::uint64_t keys_max = 0;
   std::uint64_t seed = 0;
   std::optional<log::RecordSieve> sieve;
+  Offset log_start = 0;
+  Offset first_unapplied = INT64_MAX;  // the first batch in the clean part whose tombstones no pass has applied
 
   Slice window;
   std::vector<Batch> batches;
@@ -91,6 +93,15 @@ struct CompactionPass::Work {
     }
   }
 
+  // The pass that applies a tombstone also sets its delete horizon. One that gets it only now, in the clean part, shows
+  // that the checkpoint is ahead of the segments, as after a restore. With a horizon it would go before its values.
+  bool is_unapplied(const records::RawBatch& raw, const log::RecordSieve::Sifted& sifted) const {
+    if (sifted.kind != log::RecordSieve::Sifted::Kind::changed || !raw.is_current()) return false;
+    const records::BatchView batch = raw.view();
+    return batch.last_offset() >= log_start && batch.last_offset() < terms.first_dirty && !batch.is_control() &&
+           !batch.has_delete_horizon() && records::BatchView(sifted.bytes).has_delete_horizon();
+  }
+
   // Unchanged batches that lie side by side stay as one piece.
   void sift() {
     is_changed = false;
@@ -106,6 +117,10 @@ struct CompactionPass::Work {
       if (!sifted.has_value()) {
         trouble.emplace(batch.raw.position, sifted.error().text);
         return;
+      }
+      if (is_unapplied(batch.raw, *sifted)) {
+        first_unapplied = std::min(first_unapplied, std::max(batch.raw.first_field(), log_start));
+        *sifted = {.kind = log::RecordSieve::Sifted::Kind::unchanged};
       }
       is_changed = is_changed || sifted->kind != log::RecordSieve::Sifted::Kind::unchanged;
       switch (sifted->kind) {
@@ -192,6 +207,7 @@ void CompactionPass::expect_aborted(Offset from, Offset end) {
 io::Task<CompactionPass::Report> CompactionPass::run() {
   work_->terms = {terms_.dirty.begin, terms_.dirty.end, store_.settings().delete_retention_ms, reactor_.wall_now(),
                   reactor_.expiry_now()};
+  work_->log_start = store_.start();
   work_->limits = terms_.table;
   work_->keys_max = static_cast<std::uint64_t>(terms_.dirty.end - terms_.dirty.begin);
   work_->seed = reactor_.random().next();
@@ -200,7 +216,6 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
   if (goes_on) {
     log::RecordSieve& sieve = *work_->sieve;
     sieve.end_keys();
-    report_.cleaned_to = sieve.known_end();
     Segments segments;
     Offset end = terms_.dirty.end;
     for (const auto& segment : store_.segments_) {
@@ -219,6 +234,7 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
       if (!goes_on) break;
       first = past;
     }
+    report_.cleaned_to = std::min(sieve.known_end(), work_->first_unapplied);
     report_.records = sieve.counts();
     report_.utilization = sieve.keys().utilization();
   }

@@ -143,6 +143,32 @@ io::Task<void> write_compact_and_close(StoreProgram& p) {
   CHECK(closed.has_value());
 }
 
+void append_entry(StoreProgram& p, std::string_view key, records::Nullable value) {
+  records::BatchOptions options;
+  options.base_offset = p.store.end();
+  options.leader_epoch = 0;
+  p.add(records::single_record_batch(options,
+                                     {.timestamp = 1000, .key = records::Nullable::of(as_bytes(key)), .value = value}));
+}
+
+io::Task<void> compact_from_beyond_a_tombstone(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  append_entry(p, "deleted", records::Nullable::of(as_bytes("value")));
+  append_entry(p, "deleted", records::Nullable::none());
+  append_keyed(p, records_written);
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+  const CompactionPass::Report first = co_await compact(p, 20);
+  REQUIRE(first.end == End::done);
+  CHECK(first.cleaned_to == 1);
+  const CompactionPass::Report second = co_await compact(p, first.cleaned_to);
+  CHECK(second.cleaned_to == p.store.segment_base_of(p.store.end() - 1));
+  const Found found = co_await read_all(p.store);
+  CHECK_FALSE(found.contains(0));
+  CHECK(found.contains(1));
+}
+
 io::Task<void> look_after_close(StoreProgram& p) {
   auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
@@ -221,6 +247,11 @@ io::Task<void> outlive_a_pass(StoreProgram& p) {
   co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_seconds(2));
   leaving = co_await p.store.find_leaving(p.store.end());
   CHECK_FALSE(leaving.empty());
+}
+
+TEST_CASE("a tombstone that no pass has applied moves the checkpoint back") {
+  Box box;
+  run(box.machine, compact_from_beyond_a_tombstone, compacted());
 }
 
 TEST_CASE("compaction makes no segment younger") {
