@@ -144,16 +144,16 @@ class LeaderProgram final : public io::sim::Program {
     messages::FetchResponse response;
     auto& topic = response.responses.emplace_back();
     topic.topic_id = metadata_topic_id;
-    auto& data = topic.partitions.emplace_back();
-    data.high_watermark = leader_.high_watermark;
-    data.current_leader.leader_id = leading;
-    data.current_leader.leader_epoch = leader_.epoch;
-    data.records = wire::Records();
+    auto& answered = topic.partitions.emplace_back();
+    answered.high_watermark = leader_.high_watermark;
+    answered.current_leader.leader_id = leading;
+    answered.current_leader.leader_epoch = leader_.epoch;
+    answered.records = wire::Records();
     const bool has_log = !leader_.log.empty();
-    if (has_log && asked.fetch_offset == 0) data.records = wire::Records(Slice::copy_of(leader_.log));
+    if (has_log && asked.fetch_offset == 0) answered.records = wire::Records(Slice::copy_of(leader_.log));
     if (!has_log && asked.fetch_offset != leader_.snapshot.end_offset) {
-      data.snapshot_id.end_offset = leader_.snapshot.end_offset;
-      data.snapshot_id.epoch = leader_.snapshot.epoch;
+      answered.snapshot_id.end_offset = leader_.snapshot.end_offset;
+      answered.snapshot_id.epoch = leader_.snapshot.epoch;
     }
     return response;
   }
