@@ -21,6 +21,8 @@ KEPT_TOPIC = "kept-for-fetch"
 JVM_FLAGS = ["-Xms1g", "-Xmx1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
              "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true"]
 WINDOW_SECONDS = 1.0
+# A JVM is warm when its JIT compiler takes at most this share of its CPU time under load, over so many seconds.
+JIT_SHARE_MAX, JIT_SPAN_SECONDS, JIT_WAIT_SECONDS_MAX = 0.03, 15, 600
 
 
 def thread_cpu_ns(pid):
@@ -133,6 +135,31 @@ class Apache(Broker):
 
     def settings(self):
         return {"log.flush.interval.messages": "1"} if self.durability == "fsync" else {}
+
+    def compiler_cpu_ns(self):
+        def is_compiler(thread):
+            try:
+                with open(f"/proc/{self.pid}/task/{thread}/comm", encoding="ascii") as name:
+                    return "CompilerThre" in name.read()
+            except OSError:
+                return False  # that thread has just ended
+
+        return sum(spent for thread, spent in thread_cpu_ns(self.pid).items() if is_compiler(thread))
+
+    def warm_up(self, seconds, works):
+        """At least so long, and then until the JIT compiler is nearly idle."""
+        began = time.monotonic()
+        super().warm_up(seconds, works)
+        share = 1.0
+        while works and share > JIT_SHARE_MAX and time.monotonic() - began < JIT_WAIT_SECONDS_MAX:
+            compiler, total, end = self.compiler_cpu_ns(), self.cpu_ns(), time.monotonic() + JIT_SPAN_SECONDS
+            while time.monotonic() < end:
+                for work in works:
+                    self.measure(work, WINDOW_SECONDS)
+            share = (self.compiler_cpu_ns() - compiler) / (self.cpu_ns() - total)
+        if works:
+            print(f"Apache after {time.monotonic() - began:.0f} s of warm-up: its JIT compiler takes {share:.1%} of its CPU time"
+                  f"{'' if share <= JIT_SHARE_MAX else ', so it is NOT WARM'}", flush=True)
 
 
 class BareLoop(Broker):

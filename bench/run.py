@@ -141,7 +141,7 @@ def parse():
     parser.add_argument("--jars", default="")
     parser.add_argument("--baseline", default="", help="the bin directory of another build, measured as a peer in the single-broker loads")
     parser.add_argument("--rounds", type=int, default=5, help="each is two windows of each server")
-    parser.add_argument("--warm", type=float, default=25, help="seconds of load before Apache is measured")
+    parser.add_argument("--warm", type=float, default=25, help="the least seconds of load before Apache is measured")
     parser.add_argument("--only", default="", help="only the workloads whose name contains this")
     return parser.parse_args()
 

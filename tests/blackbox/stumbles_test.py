@@ -47,7 +47,7 @@ class Stumbles(NodeTest):
             connection.close()
 
     def test_a_server_that_nobody_knows(self) -> None:
-        self.refused(self.told(NOWHERE, "topic"), 1, "no host 'nowhere.invalid'")
+        self.refused(self.told(NOWHERE, "topic"), 1, "Cannot resolve the host 'nowhere.invalid'")
         self.refused(self.told("localhost", "topic"), 1, "'localhost' is not HOST:PORT")
 
     def test_an_advertised_address_that_does_not_resolve(self) -> None:

@@ -160,7 +160,8 @@ TEST_CASE("a missing segment is noticed after a crash during the compaction of t
 
 template <Offset RecoveryPoint>
 io::Task<void> open_shortened(StoreProgram& p) {
-  const auto opened = co_await p.store.open({.recovery_point = RecoveryPoint, .finds_losses = true});
+  const OpenPlan plan{.recovery_point = RecoveryPoint, .finds_losses = true};
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value() == (RecoveryPoint <= 4));
   if (opened.has_value()) CHECK(p.store.end() == 4);
 }
