@@ -5,6 +5,7 @@
 
 #include "engine/integrity/segment_access.h"
 #include "engine/integrity/segment_scan.h"
+#include "engine/storage/log_send.h"
 
 namespace highwater::engine {
 
@@ -27,6 +28,17 @@ class UntilOffset final : public ScanObserver {
   Offset from_;
   bool is_reached_ = false;
 };
+
+// Of a read that has both a checked copy and its pages, keeps one. The check may have shortened the copy.
+void prefer_file(LogRead& read) {
+  if (read.slices.empty() || read.file.length == 0) return;
+  if (read.bytes < sent_from_file_min) {
+    read.file = {};
+    return;
+  }
+  read.file.length = read.bytes;
+  read.slices.clear();
+}
 
 }  // namespace
 
@@ -74,6 +86,7 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId
   auto found = co_await store.read(limits);
   if (found.has_value()) {
     auto checked = co_await check(std::move(*found), limits, isolation);
+    if (checked.has_value()) prefer_file(*checked);
     co_return checked;
   }
   if (found.error() == StoreError::out_of_range) co_return std::unexpected(ErrorCode::offset_out_of_range);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/storage/file_names.h"
+#include "engine/storage/log_send.h"
 #include "engine/storage/log_store.h"
 #include "engine/storage/segment_scanner.h"
 #include "foundation/base/check.h"
@@ -330,6 +331,12 @@ io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLim
       result.bytes = cut.end - cut.start;
       result.slices.push_back(bytes->part(cut.start, result.bytes));
       result.next_offset = cut.next_offset;
+      if (limits.is_checked && limits.may_stay_in_file && result.bytes >= sent_from_file_min) {
+        // The caller gets both: it checks the copy, and can then send the pages, which saves a second copy.
+        auto file = co_await segment.log.use();
+        if (file.has_value())
+          result.file = (*file)->cached_part(position + cut.start, result.bytes).value_or(FilePart{});
+      }
       co_return result;
     }
     const Segment* next = segment_after(segment.base);

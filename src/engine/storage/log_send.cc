@@ -6,7 +6,9 @@
 // transactions longer; Kafka takes that bound from the index too (LocalLog.collectAbortedTransactions).
 //
 // Such bytes are not checked, so they must be the pages that this process wrote. A page that was evicted and read again
-// looks the same. Once any read of a segment may have gone to the disk, it is therefore always copied.
+// looks the same. Once any read of a segment may have gone to the disk, it is therefore always read and checked first.
+#include "engine/storage/log_send.h"
+
 #include <algorithm>
 
 #include "engine/storage/log_store.h"
@@ -16,8 +18,6 @@ namespace highwater::engine {
 
 namespace {
 
-// Below this a system call of its own and the copy of a descriptor cost more than copying the bytes.
-constexpr std::size_t sent_from_file_min = std::size_t{64} << 10;
 // Reads by other processes, such as a backup, go unnoticed. Only recent segments are unlikely to have had one.
 constexpr std::int64_t segment_age_max_ms = 15 * 60 * 1000;
 
