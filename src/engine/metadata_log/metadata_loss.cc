@@ -58,7 +58,7 @@ MetadataLoss::MetadataLoss(io::Reactor& reactor, Options options)
       directory_(join_path(options_.parent_directory, partition_directory_name(metadata_topic_name, 0))),
       checkpoint_(reactor, options_.parent_directory) {}
 
-void MetadataLoss::consider(SoundPrefix copy) {
+void MetadataLoss::consider(SoundMetadata copy) {
   former_ = {std::max(former_.offset, copy.former_end), std::max(former_.epoch, copy.former_epoch)};
   if (best_.image == nullptr || !best_.end.covers(copy.end)) best_ = std::move(copy);
 }

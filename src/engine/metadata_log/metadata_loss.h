@@ -32,7 +32,7 @@ class MetadataLoss {
   // Reads the log and the copies that were set aside. Changes nothing.
   io::Task<Result<Finding>> examine();
   // Valid after examine(): the copy whose sound part reaches furthest, and how far the log is known to have reached.
-  const SoundPrefix& best() const { return best_; }
+  const SoundMetadata& best() const { return best_; }
   Offset former_end() const { return former_.offset; }
 
   struct Accepted {
@@ -44,7 +44,7 @@ class MetadataLoss {
 
  private:
   io::Task<Result<void>> read_other_copies();
-  void consider(SoundPrefix copy);
+  void consider(SoundMetadata copy);
   io::Task<Result<void>> write_directory(std::string path, Offset gap);
   std::string retired_path(Retired as);
 
@@ -52,7 +52,7 @@ class MetadataLoss {
   Options options_;
   std::string directory_;
   VoterCheckpoint checkpoint_;
-  SoundPrefix best_;
+  SoundMetadata best_;
   raft::LogEnd former_;  // the highest offset and the highest epoch
 };
 

@@ -29,7 +29,7 @@ class PrefixReader {
     prefix_.directory = std::move(directory);
   }
 
-  io::Task<Result<SoundPrefix>> run() {
+  io::Task<Result<SoundMetadata>> run() {
     auto listed = co_await files_.list(prefix_.directory);
     if (!listed.has_value() && listed.error() == io::IoError::not_found) listed.emplace();
     if (!listed.has_value())
@@ -148,7 +148,7 @@ class PrefixReader {
       if (std::holds_alternative<messages::NoOpRecord>(record.value)) continue;
       ++prefix_.later_records[metadata::record_name(record)];
       const auto* topic = std::get_if<messages::TopicRecord>(&record.value);
-      if (topic != nullptr && prefix_.later_topics.size() < SoundPrefix::later_topics_max)
+      if (topic != nullptr && prefix_.later_topics.size() < SoundMetadata::later_topics_max)
         prefix_.later_topics.push_back(topic->name.str());
     }
   }
@@ -173,12 +173,12 @@ class PrefixReader {
   io::Reactor& reactor_;
   OpenFiles files_;
   metadata::MetadataLoader loader_{std::make_shared<const metadata::MetadataImage>()};
-  SoundPrefix prefix_;
+  SoundMetadata prefix_;
 };
 
 }  // namespace
 
-io::Task<Result<SoundPrefix>> read_sound_prefix(io::Reactor& reactor, std::string directory) {
+io::Task<Result<SoundMetadata>> read_sound_prefix(io::Reactor& reactor, std::string directory) {
   PrefixReader reader(reactor, std::move(directory));
   auto prefix = co_await reader.run();
   co_return prefix;

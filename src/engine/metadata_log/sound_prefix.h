@@ -17,7 +17,7 @@
 
 namespace highwater::engine {
 
-struct SoundPrefix {
+struct SoundMetadata {
   static constexpr std::size_t later_topics_max = 100;
 
   std::string directory;
@@ -34,6 +34,6 @@ struct SoundPrefix {
 };
 
 // A missing directory is an empty log. Fails, naming the file, at a record that is intact but cannot be applied.
-io::Task<Result<SoundPrefix>> read_sound_prefix(io::Reactor& reactor, std::string directory);
+io::Task<Result<SoundMetadata>> read_sound_prefix(io::Reactor& reactor, std::string directory);
 
 }  // namespace highwater::engine

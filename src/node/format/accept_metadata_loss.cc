@@ -18,7 +18,7 @@ namespace {
 
 using Finding = engine::MetadataLoss::Finding;
 
-void print_sound_part(const engine::SoundPrefix& prefix) {
+void print_sound_part(const engine::SoundMetadata& prefix) {
   if (prefix.damage.has_value()) fmt::print("{}\n", *prefix.damage);
   if (prefix.end.offset == 0) return fmt::print("{} has no sound records\n", prefix.directory);
   const std::time_t seconds = prefix.image->timestamp_ms() / 1'000;
@@ -26,13 +26,13 @@ void print_sound_part(const engine::SoundPrefix& prefix) {
              prefix.end.offset - 1, prefix.end.epoch, fmt::gmtime(seconds));
 }
 
-void print_loss(const engine::SoundPrefix& prefix, Offset former_end) {
+void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
   if (former_end <= prefix.end.offset) return fmt::print("This node knows of no later offsets\n");
   fmt::print("Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
   if (!prefix.later_records.empty()) fmt::print("Those that can still be read hold:\n");
   for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);
   if (prefix.later_topics.empty()) return;
-  const bool is_cut = prefix.later_topics.size() == engine::SoundPrefix::later_topics_max;
+  const bool is_cut = prefix.later_topics.size() == engine::SoundMetadata::later_topics_max;
   fmt::print("They created {}these topics, whose folders the brokers will rename to -stray: {}\n",
              is_cut ? "at least " : "", fmt::join(prefix.later_topics, ", "));
 }

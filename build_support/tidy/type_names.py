@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+"""Fails if two files define a type of the same name in the same namespace.
+
+The linker silently keeps one copy of their inline members, which then corrupts objects of the other type.
+"""
+
+import re
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+DEFINITION = re.compile(r"(?:struct|class|union) (?:\[\[\w+\]\] )?(\w+)(?: final)?(?: :[^;]*| \{.*)$")
+
+
+def defined_types(text: str) -> Iterator[str]:
+    """Qualified names, without those of unnamed namespaces. Reads clang-format's layout: they begin in column 0."""
+    namespaces: list[str] = []
+    for line in text.split("\n"):
+        if opened := re.fullmatch(r"namespace ?([\w:]*) \{", line):
+            namespaces.append(opened[1])
+        elif line.startswith("}  // namespace") and namespaces:
+            namespaces.pop()
+        elif (found := DEFINITION.match(line)) and namespaces and all(namespaces):
+            yield "::".join([*namespaces, found[1]])
+
+
+def main() -> int:
+    files: dict[str, set[str]] = defaultdict(set)
+    for top in ("src", "sim", "include"):
+        for path in (ROOT / top).rglob("*"):
+            if path.suffix in (".h", ".cc") and not path.stem.endswith(("_test", "_fuzz")):
+                for name in defined_types(path.read_text(encoding="utf-8")):
+                    files[name].add(str(path.relative_to(ROOT)))
+    repeated = {name: paths for name, paths in files.items() if len(paths) > 1}
+    for name, paths in sorted(repeated.items()):
+        print(f"{name} is defined in {' and '.join(sorted(paths))}; rename one")
+    return 1 if repeated else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
