@@ -41,7 +41,7 @@ class Recoverable(Cell):
             connection.call(API_VERSIONS, 0, b"")
         status = server.stop()
         if status != 0:
-            raise RuntimeError(f"our node ended with status {status} after its recovery")
+            raise RuntimeError(f"our node ended with status {status} after its recovery:\n{server.output[-2000:]}")
 
 
 def tear(root, choice):
@@ -54,18 +54,24 @@ def tear(root, choice):
     last = max(file for file in os.listdir(logs[name]) if file.endswith(".log"))
     path = os.path.join(logs[name], last)
     content = log_files.read(path)
-    kind = choice.choice(["junk", "zeros", "half", "flipped", "header"])
+    kind = choice.choice(["junk", "zeros", "half", "unwritten sectors", "header"])
     batch = bytearray(first_batch(content))
-    if not batch and kind in ("half", "flipped", "header"):
+    if not batch and kind in ("half", "unwritten sectors", "header"):
         kind = "junk"
+    # A whole batch with only a flipped bit is damage, which Highwater refuses. A torn one ends in sectors of zeros.
+    written = (len(content) + len(batch) - 64) // 512 * 512 - len(content)
+    if kind == "unwritten sectors" and written < 61:
+        kind = "half"
     if kind == "junk":
         tail = choice.randbytes(choice.randint(1, 300))
     elif kind == "zeros":
         tail = bytes(choice.randint(1, 8192))
     else:
         batch[0:8] = log_files.log_end(logs[name]).to_bytes(8, "big") if whole(logs[name]) else batch[0:8]
-        batch[-1] ^= 0x40 if kind == "flipped" else 0
-        tail = bytes(batch) if kind == "flipped" else bytes(batch[: choice.randint(1, 60 if kind == "header" else len(batch) - 1)])
+        if kind == "unwritten sectors":
+            tail = bytes(batch[:written]).ljust(len(batch), b"\0")
+        else:
+            tail = bytes(batch[: choice.randint(1, 60 if kind == "header" else len(batch) - 1)])
     with open(path, "ab") as file:
         file.write(tail)
     return f"{kind} ({len(tail)} bytes) behind {name}/{last}"
