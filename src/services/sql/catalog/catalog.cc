@@ -25,7 +25,7 @@ SqlResult<Type> Catalog::resolve(const TypeName& name) const { return resolve_ty
 SqlResult<Columns> Catalog::resolve(const std::vector<ColumnDefinition>& definitions) const {
   Columns columns;
   for (const ColumnDefinition& column : definitions) {
-    HW_SQL_ASSIGN(const Type type, resolve(column.type));
+    HW_ASSIGN(const Type type, resolve(column.type));
     columns.push_back(
         {column.name, type, column.role == ColumnRole::primary_key ? ColumnRole::key : column.role, column.header_key});
   }

@@ -27,7 +27,7 @@ SqlResult<DataFormat> format_from_json(const Json& json) {
                     .delimiter = json["delimiter"].text()[0],
                     .schema_name = json["schemaName"].text(),
                     .nullable_representation = json["nullableRepresentation"].text()};
-  HW_SQL_ASSIGN(format.kind, parse_format(json["format"].text()));
+  HW_ASSIGN(format.kind, parse_format(json["format"].text()));
   if (const auto id = json["schemaId"].as_int()) format.schema_id = static_cast<std::int32_t>(*id);
   return format;
 }
@@ -85,7 +85,7 @@ std::string schema_text(std::span<const Column> columns) {
 }
 
 SqlResult<Columns> parse_schema(std::string_view text) {
-  HW_SQL_ASSIGN(const auto definitions, parse_columns(text));
+  HW_ASSIGN(const auto definitions, parse_columns(text));
   return Catalog().resolve(definitions);
 }
 
@@ -138,11 +138,11 @@ SqlResult<Source> source_from_json(const Json& json) {
                 .derived = json["derived"].as_bool().value_or(false)};
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored source is incomplete.");
-  HW_SQL_ASSIGN(source.columns, parse_schema(json["schema"].text()));
-  HW_SQL_ASSIGN(source.key_format, format_from_json(json["key"]));
-  HW_SQL_ASSIGN(source.value_format, format_from_json(json["value"]));
+  HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
+  HW_ASSIGN(source.key_format, format_from_json(json["key"]));
+  HW_ASSIGN(source.value_format, format_from_json(json["value"]));
   if (const Json* window = json.find("window")) {
-    HW_SQL_ASSIGN(const WindowKind kind, parse_window_kind((*window)["type"].text()));
+    HW_ASSIGN(const WindowKind kind, parse_window_kind((*window)["type"].text()));
     source.window = {kind, (*window)["size"].as_int().value_or(0)};
   }
   return source;

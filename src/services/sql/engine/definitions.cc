@@ -36,7 +36,7 @@ SqlResult<void> read_format_options(const WithClause& with, RecordPart part, Dat
                    with.position(property));
   }
   if (with.has(delimiter)) {
-    HW_SQL_ASSIGN(format.delimiter, parse_delimiter(with.text(delimiter), with.position(delimiter)));
+    HW_ASSIGN(format.delimiter, parse_delimiter(with.text(delimiter), with.position(delimiter)));
   }
   format.schema_name = with.text(name);
   if (const auto number = with.number(id)) format.schema_id = static_cast<std::int32_t>(*number);
@@ -48,7 +48,7 @@ SqlResult<void> read_format_options(const WithClause& with, RecordPart part, Dat
 
 SqlResult<std::optional<SourceWindow>> read_source_window(const WithClause& with) {
   if (!with.has("WINDOW_TYPE") && !with.has("WINDOW_SIZE")) return std::nullopt;
-  HW_SQL_ASSIGN(const WindowKind kind, parse_window_kind(with.text("WINDOW_TYPE"), with.position("WINDOW_TYPE")));
+  HW_ASSIGN(const WindowKind kind, parse_window_kind(with.text("WINDOW_TYPE"), with.position("WINDOW_TYPE")));
   if (kind == WindowKind::session) {
     if (with.has("WINDOW_SIZE")) return invalid("Session windows have no WINDOW_SIZE.", with.position("WINDOW_SIZE"));
     return SourceWindow{kind, 0};
@@ -98,31 +98,31 @@ class SourceBuilder {
     if (statement_.read_only && statement_.or_replace)
       return invalid("A SOURCE stream or table cannot be created with OR REPLACE.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
-    HW_SQL_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
-    HW_SQL_ASSIGN(source_.window, read_source_window(with_));
-    for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_SQL_TRY(choose_format(part, nullptr));
-    HW_SQL_TRY(choose_topic(std::nullopt));
-    for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_SQL_TRY(infer(part));
+    HW_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
+    HW_ASSIGN(source_.window, read_source_window(with_));
+    for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
+    HW_TRY(choose_topic(std::nullopt));
+    for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
     return finish();
   }
 
   SqlResult<Definition> derived() {
-    HW_SQL_ASSIGN(const auto plan,
-                  plan_query(*statement_.query, context_.catalog, context_.properties, QueryUse::persistent));
+    HW_ASSIGN(const auto plan,
+              plan_query(*statement_.query, context_.catalog, context_.properties, QueryUse::persistent));
     const Source& input = *plan->analysis.sources[0].source;
     source_.columns = plan->columns;
     source_.window = plan->window;
-    HW_SQL_TRY(check_sink(*plan, source_));
+    HW_TRY(check_sink(*plan, source_));
     if (source_.topic.empty()) source_.topic = setting("ksql.output.topic.name.prefix") + source_.name;
-    HW_SQL_TRY(inherit_formats(input, plan->analysis));
-    HW_SQL_ASSIGN(auto inherited, describe(input.topic));
+    HW_TRY(inherit_formats(input, plan->analysis));
+    HW_ASSIGN(auto inherited, describe(input.topic));
     if (!inherited)
       return invalid(fmt::format("The topic '{}' of {} no longer exists.", input.topic, quote_identifier(input.name)));
     if (const auto& window = statement_.query->window; window && window->retention)
       inherited->retention_ms = window->retention;
-    HW_SQL_TRY(choose_topic(inherited));
+    HW_TRY(choose_topic(inherited));
     return finish();
   }
 
@@ -141,7 +141,7 @@ class SourceBuilder {
     }
     if (name.empty()) return invalid(fmt::format("The WITH clause must set {} or FORMAT.", property));
     DataFormat& format = source_.format_of(part);
-    HW_SQL_ASSIGN(format.kind, parse_format(name, with_.position(property)));
+    HW_ASSIGN(format.kind, parse_format(name, with_.position(property)));
     if (inherited != nullptr && inherited->kind == format.kind) {
       format.delimiter = inherited->delimiter;
       format.nullable_representation = inherited->nullable_representation;
@@ -152,7 +152,7 @@ class SourceBuilder {
   SqlResult<void> inherit_formats(const Source& input, const Analysis& analysis) {
     const bool keyless = source_.columns_of(RecordPart::key).empty();
     const bool gains_key = !keyless && input.key_format.kind == FormatKind::none;
-    HW_SQL_TRY(choose_format(RecordPart::key, gains_key ? nullptr : &input.key_format));
+    HW_TRY(choose_format(RecordPart::key, gains_key ? nullptr : &input.key_format));
     if (keyless && with_.has("KEY_FORMAT") && source_.key_format.kind != FormatKind::none) {
       return invalid("The result has no key columns, so its key format can only be NONE.",
                      with_.position("KEY_FORMAT"));
@@ -171,7 +171,7 @@ class SourceBuilder {
   }
 
   SqlResult<std::optional<TopicSettings>> describe(const std::string& topic) const {
-    HW_SQL_ASSIGN(auto found, context_.environment.describe_topic(topic));
+    HW_ASSIGN(auto found, context_.environment.describe_topic(topic));
     if (const Source* pending = found ? nullptr : pending_source(topic)) return TopicSettings{pending->partitions};
     return found;
   }
@@ -192,7 +192,7 @@ class SourceBuilder {
   }
 
   SqlResult<void> choose_topic(const std::optional<TopicSettings>& inherited) {
-    HW_SQL_TRY(check_topic_name(source_.topic, with_.position("KAFKA_TOPIC")));
+    HW_TRY(check_topic_name(source_.topic, with_.position("KAFKA_TOPIC")));
     const bool expires = source_.kind == SourceKind::stream || source_.window;
     if (!expires && with_.has("RETENTION_MS"))
       return invalid("A table without windows has no RETENTION_MS.", with_.position("RETENTION_MS"));
@@ -202,7 +202,7 @@ class SourceBuilder {
       return invalid(fmt::format("The CLEANUP_POLICY of such a source is always '{}'.", policy),
                      with_.position("CLEANUP_POLICY"));
     }
-    HW_SQL_ASSIGN(const auto existing, describe(source_.topic));
+    HW_ASSIGN(const auto existing, describe(source_.topic));
     if (existing) return use_topic(*existing);
     if (!inherited && !with_.has("PARTITIONS")) {
       return invalid(fmt::format("Topic '{}' does not exist. To create it, set PARTITIONS.", source_.topic),
@@ -228,8 +228,8 @@ class SourceBuilder {
     if (!uses_registry(format.kind)) return {};
     format.unwrapped =
         has_optional_wrapping(format.kind) && (part == RecordPart::key || with_.flag("WRAP_SINGLE_VALUE") == false);
-    HW_SQL_ASSIGN(const Columns columns,
-                  infer_columns(source_, part, context_.environment.registry(), pending_source(source_.topic)));
+    HW_ASSIGN(const Columns columns,
+              infer_columns(source_, part, context_.environment.registry(), pending_source(source_.topic)));
     for (const Column& column : columns) {
       if (is_system_column(column.name))
         return invalid(
@@ -259,12 +259,12 @@ class SourceBuilder {
   }
 
   SqlResult<Definition> finish() {
-    HW_SQL_TRY(choose_wrapping());
+    HW_TRY(choose_wrapping());
     const auto column = parse_expression(with_.text("TIMESTAMP"));
     source_.timestamp_column =
         column && (*column)->kind == ExprKind::column ? (*column)->text : upper_case(with_.text("TIMESTAMP"));
     for (const RecordPart part : {RecordPart::key, RecordPart::value})
-      HW_SQL_TRY(check_registry(source_, part, context_.environment.registry()));
+      HW_TRY(check_registry(source_, part, context_.environment.registry()));
     return Definition{source_, new_topic_};
   }
 
@@ -276,9 +276,9 @@ class SourceBuilder {
 };
 
 SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog) {
-  HW_SQL_ASSIGN(const SourcePtr existing, require_source_of_kind(statement, catalog));
+  HW_ASSIGN(const SourcePtr existing, require_source_of_kind(statement, catalog));
   if (existing->value_format.unwrapped) return invalid("An unwrapped value cannot hold a second column.");
-  HW_SQL_ASSIGN(const Columns added, catalog.resolve(statement.columns));
+  HW_ASSIGN(const Columns added, catalog.resolve(statement.columns));
   Source source = *existing;
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();
@@ -288,16 +288,16 @@ SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog
 }  // namespace
 
 SqlResult<Definition> define(const Statement& statement, const DefinitionContext& context) {
-  HW_SQL_TRY(check_column_definitions(statement));
+  HW_TRY(check_column_definitions(statement));
   if (statement.kind == StatementKind::alter_source) return altered(statement, context.catalog);
-  HW_SQL_ASSIGN(const WithClause with, WithClause::read(statement));
+  HW_ASSIGN(const WithClause with, WithClause::read(statement));
   SourceBuilder builder(statement, with, context);
   return statement.query ? builder.derived() : builder.declared();
 }
 
 SqlResult<void> create_resources(Definition& definition, Environment& environment) {
   for (const RecordPart part : {RecordPart::key, RecordPart::value})
-    HW_SQL_TRY(register_schema(definition.source, part, environment.registry()));
+    HW_TRY(register_schema(definition.source, part, environment.registry()));
   if (!definition.new_topic) return {};
   return environment.create_topic(definition.source.topic, *definition.new_topic);
 }

@@ -61,7 +61,7 @@ SqlResult<Command> Command::from_json(const Json& json) {
       .statement = json["statement"].text(), .query_id = json["queryId"].text(), .user = json["user"].text()};
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   if (json.contains("source")) {
-    HW_SQL_ASSIGN(Source stored, source_from_json(json["source"]));
+    HW_ASSIGN(Source stored, source_from_json(json["source"]));
     command.source = std::make_shared<Source>(std::move(stored));
   }
   return command;
@@ -95,7 +95,7 @@ const PersistentQuery* Engine::query_of(const std::string& source) const {
 
 SqlResult<std::string> Engine::choose_query_id(const Statement& statement) const {
   if (statement.kind == StatementKind::insert_select) {
-    HW_SQL_ASSIGN(const WithClause with, WithClause::read(statement));
+    HW_ASSIGN(const WithClause with, WithClause::read(statement));
     std::string id = upper_case(with.text("QUERY_ID"));
     if (id.empty()) return fmt::format("INSERTQUERY_{}", applied_);
     const bool generated =
@@ -120,19 +120,18 @@ SqlResult<Command> Engine::prepare(const Statement& statement, const Properties&
   std::optional<Definition> definition;
   if (defines_source(statement)) {
     if (statement.conditional && catalog_.find_source(statement.name)) return command;
-    HW_SQL_ASSIGN(definition,
-                  located(define(statement, {catalog_, properties, environment, effects}), statement.position));
+    HW_ASSIGN(definition, located(define(statement, {catalog_, properties, environment, effects}), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
   if (starts_query(statement)) {
-    HW_SQL_ASSIGN(command.query_id, choose_query_id(statement));
-    if (!queries_.contains(command.query_id)) HW_SQL_TRY(check_query_limit(queries_.size() + 1, properties));
+    HW_ASSIGN(command.query_id, choose_query_id(statement));
+    if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(queries_.size() + 1, properties));
   }
   // Nothing is created for a command that could not be read back and applied.
-  HW_SQL_ASSIGN(const Command stored, Command::from_json(command.to_json()));
-  HW_SQL_TRY(located(Engine(*this).dispatch(statement, stored), statement.position));
+  HW_ASSIGN(const Command stored, Command::from_json(command.to_json()));
+  HW_TRY(located(Engine(*this).dispatch(statement, stored), statement.position));
   if (definition && effects == Effects::perform) {
-    HW_SQL_TRY(located(create_resources(*definition, environment), statement.position));
+    HW_TRY(located(create_resources(*definition, environment), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
   return command;
@@ -147,9 +146,9 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 }
 
 SqlResult<Applied> Engine::apply(const Command& command) {
-  HW_SQL_ASSIGN(const Statement statement, parse_statement({command.statement}));
+  HW_ASSIGN(const Statement statement, parse_statement({command.statement}));
   std::vector<std::string> topics = topics_named_by(statement);
-  HW_SQL_ASSIGN(Applied applied, dispatch(statement, command));
+  HW_ASSIGN(Applied applied, dispatch(statement, command));
   ++applied_;
   if (command.source) topics = {command.source->topic};
   if (const auto started = queries_.find(command.query_id); started != queries_.end())
@@ -165,8 +164,8 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (kind == StatementKind::drop_source) return drop_source(statement);
   if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement);
   if (kind == StatementKind::insert_select) {
-    HW_SQL_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
-    HW_SQL_TRY(check_insert_target(*target));
+    HW_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
+    HW_TRY(check_insert_target(*target));
     return start_query(statement, command, target);
   }
   if (kind != StatementKind::alter_system) return control_queries(statement);
@@ -186,11 +185,11 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   if (!command.source) return invalid("The command has no definition of its source.");
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
-  HW_SQL_TRY(check_source(*source));
-  if (existing) HW_SQL_TRY(check_replacement(*existing, *source));
+  HW_TRY(check_source(*source));
+  if (existing) HW_TRY(check_replacement(*existing, *source));
   Applied applied{kind_word(source->kind) + (alters ? " " + source->name + " altered." : " created")};
   if (starts_query(statement)) {
-    HW_SQL_ASSIGN(applied, start_query(statement, command, source));
+    HW_ASSIGN(applied, start_query(statement, command, source));
   } else if (const PersistentQuery* writer = query_of(source->name)) {
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
@@ -207,16 +206,16 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .creator = command.user};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
-    HW_SQL_ASSIGN(query.plan,
-                  plan_query(*statement.query, catalog_, command.properties, QueryUse::persistent, target.get()));
-    HW_SQL_TRY(check_sink(*query.plan, *target));
+    HW_ASSIGN(query.plan,
+              plan_query(*statement.query, catalog_, command.properties, QueryUse::persistent, target.get()));
+    HW_TRY(check_sink(*query.plan, *target));
   } else {
     query.kind = PersistentQuery::Kind::source_table;
-    HW_SQL_ASSIGN(query.plan, plan_source_table(target, command.properties));
+    HW_ASSIGN(query.plan, plan_source_table(target, command.properties));
   }
   if (const auto running = queries_.find(query.id); running != queries_.end()) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));
-    HW_SQL_TRY(check_upgrade(*running->second.plan, *query.plan));
+    HW_TRY(check_upgrade(*running->second.plan, *query.plan));
     query.sequence = running->second.sequence;
     query.paused = running->second.paused;
   }
@@ -228,7 +227,7 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (statement.conditional && !catalog_.find_source(statement.name)) {
     return Applied{.message = fmt::format("Source `{}` does not exist.", statement.name), .changed = false};
   }
-  HW_SQL_ASSIGN(const SourcePtr source, require_source_of_kind(statement, catalog_));
+  HW_ASSIGN(const SourcePtr source, require_source_of_kind(statement, catalog_));
   const PersistentQuery* own = query_of(source->name);
   std::string users;
   for (const auto& [id, query] : queries_) {
@@ -237,7 +236,7 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (!users.empty())
     return invalid(
         fmt::format("Cannot drop {} while queries use it. First terminate {}.", quote_identifier(source->name), users));
-  if (statement.delete_topic) HW_SQL_TRY(check_topic_deletion(*source, catalog_));
+  if (statement.delete_topic) HW_TRY(check_topic_deletion(*source, catalog_));
   if (own != nullptr) queries_.erase(queries_.find(own->id));
   catalog_.sources.erase(source->name);
   return Applied{.message = fmt::format("Source `{}` (topic: {}) was dropped.", source->name, source->topic),
@@ -257,7 +256,7 @@ SqlResult<Applied> Engine::change_type(const Statement& statement) {
     return Applied{fmt::format("Dropped type '{}'", statement.name)};
   }
   if (parse_schema("A " + statement.name)) return invalid(statement.name + " is a built-in type.");
-  HW_SQL_ASSIGN(const Type type, catalog_.resolve(*statement.type));
+  HW_ASSIGN(const Type type, catalog_.resolve(*statement.type));
   catalog_.types.emplace(statement.name, type);
   return Applied{fmt::format("Registered custom type with name '{}' and SQL type {}", statement.name, type.text())};
 }
@@ -270,7 +269,7 @@ SqlResult<PersistentQuery> Engine::require_query(const Statement& statement) con
 
 SqlResult<Applied> Engine::control_queries(const Statement& statement) {
   if (!statement.all) {
-    HW_SQL_ASSIGN(const PersistentQuery query, require_query(statement));
+    HW_ASSIGN(const PersistentQuery query, require_query(statement));
     if (query.kind == PersistentQuery::Kind::source_table)
       return invalid("The query of a source table runs until the table is dropped.");
   }
@@ -294,13 +293,13 @@ SqlResult<PersistentQuery> Engine::explain(const Statement& statement, const Pro
   const Statement& inner = *statement.inner;
   PersistentQuery query{.statement = inner.text, .properties = properties};
   if (inner.kind == StatementKind::select) {
-    HW_SQL_ASSIGN(query.plan, plan_query(*inner.query, catalog_, properties, QueryUse::push));
+    HW_ASSIGN(query.plan, plan_query(*inner.query, catalog_, properties, QueryUse::push));
     return query;
   }
-  HW_SQL_ASSIGN(const Command command, prepare(inner, properties, environment, Effects::skip));
+  HW_ASSIGN(const Command command, prepare(inner, properties, environment, Effects::skip));
   if (command.query_id.empty()) return invalid("This statement starts no query.", inner.position);
   Engine copy = *this;
-  HW_SQL_TRY(copy.dispatch(inner, command));
+  HW_TRY(copy.dispatch(inner, command));
   query = copy.queries_[command.query_id];
   query.id.clear();
   return query;

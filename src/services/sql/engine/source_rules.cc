@@ -34,7 +34,7 @@ SqlResult<void> check_columns(const Columns& columns) {
   for (const Column& column : columns) {
     if (!names.insert(column.name).second)
       return invalid(fmt::format("Two columns are named {}.", quote_identifier(column.name)));
-    if (column.role == ColumnRole::key) HW_SQL_TRY(check_key_type(column.type, *make_column({}, column.name)));
+    if (column.role == ColumnRole::key) HW_TRY(check_key_type(column.type, *make_column({}, column.name)));
   }
   return check_header_columns(columns);
 }
@@ -61,13 +61,13 @@ bool same_expressions(const std::vector<ExprPtr>& left, const std::vector<ExprPt
 }  // namespace
 
 SqlResult<void> check_source(const Source& source) {
-  HW_SQL_TRY(check_columns(source.columns));
+  HW_TRY(check_columns(source.columns));
   if (source.columns_of(RecordPart::key).empty()) {
     if (source.kind == SourceKind::table) return invalid("A table needs a PRIMARY KEY column.");
     if (source.window) return invalid("A windowed stream needs a KEY column.");
   }
-  for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_SQL_TRY(check_format(source, part));
-  HW_SQL_TRY(timestamp_extractor(source, source.columns_of(RecordPart::value)));
+  for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(check_format(source, part));
+  HW_TRY(timestamp_extractor(source, source.columns_of(RecordPart::value)));
   return {};
 }
 
@@ -150,7 +150,7 @@ SqlResult<void> check_topic_deletion(const Source& source, const Catalog& catalo
 }
 
 SqlResult<SourcePtr> require_source_of_kind(const Statement& statement, const Catalog& catalog) {
-  HW_SQL_ASSIGN(SourcePtr source, catalog.require_source(statement.name, statement.position));
+  HW_ASSIGN(SourcePtr source, catalog.require_source(statement.name, statement.position));
   if (source->kind == statement.source_kind) return source;
   return invalid(fmt::format("{} is a {}, not a {}.", quote_identifier(source->name), to_sql(source->kind),
                              to_sql(statement.source_kind)));

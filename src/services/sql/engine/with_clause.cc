@@ -69,7 +69,7 @@ SqlResult<WithClause> WithClause::read(const Statement& statement) {
       const std::string hint = suggest_name(name == "TOPIC" ? "KAFKA_TOPIC" : name, known);
       return invalid(fmt::format("This statement has no property {}.{}", name, hint), property.position);
     }
-    HW_SQL_TRY(check_property_value(name, *property.value));
+    HW_TRY(check_property_value(name, *property.value));
     std::vector<std::string> targets = {name};
     if (name == "FORMAT") targets = {"KEY_FORMAT", "VALUE_FORMAT"};
     if (name == "VALUE_AVRO_SCHEMA_FULL_NAME") targets = {"VALUE_SCHEMA_FULL_NAME"};

@@ -36,7 +36,7 @@ std::vector<ColumnDefinition> inserted_columns(const Statement& statement, const
 SqlResult<void> assign_column(const ColumnDefinition& named, const Expr& expr, const Catalog& catalog,
                               InsertedRow& out) {
   if (named.name == "ROWTIME") {
-    HW_SQL_ASSIGN(const Value time, evaluate_as(expr, TypeKind::bigint, catalog.custom_types()));
+    HW_ASSIGN(const Value time, evaluate_as(expr, TypeKind::bigint, catalog.custom_types()));
     if (time.is_null()) return {};
     if (time.as_int() < 0) return invalid("ROWTIME must not be negative.", expr.position);
     out.timestamp = time.as_int();
@@ -52,15 +52,15 @@ SqlResult<void> assign_column(const ColumnDefinition& named, const Expr& expr, c
   if (column == nullptr || (column->role != ColumnRole::key && column->role != ColumnRole::value)) {
     return invalid(fmt::format("Column {} is read-only.", quote_identifier(named.name)), named.position);
   }
-  HW_SQL_ASSIGN(out.row[static_cast<std::size_t>(column - target.columns.data())],
-                evaluate_as(expr, column->type, catalog.custom_types()));
+  HW_ASSIGN(out.row[static_cast<std::size_t>(column - target.columns.data())],
+            evaluate_as(expr, column->type, catalog.custom_types()));
   return {};
 }
 
 }  // namespace
 
 SqlResult<RowInserter> RowInserter::open(const SourcePtr& target, const RegistryPtr& registry) {
-  HW_SQL_TRY(check_takes_values(*target, {}));
+  HW_TRY(check_takes_values(*target, {}));
   const streams::Format format = topic_format(*target, registry);
   RowInserter inserter;
   inserter.target_ = target;
@@ -77,14 +77,14 @@ SqlResult<InsertedRecord> RowInserter::encode(const Row& row) {
     if (target_->columns[i].role == ColumnRole::value) value.push_back(row[i]);
   }
   InsertedRecord record{target_->topic};
-  HW_SQL_ASSIGN(record.key, encode_part(*keys_, key));
-  HW_SQL_ASSIGN(record.value, encode_part(*values_, value));
+  HW_ASSIGN(record.key, encode_part(*keys_, key));
+  HW_ASSIGN(record.value, encode_part(*values_, value));
   return record;
 }
 
 SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog& catalog) {
-  HW_SQL_ASSIGN(const SourcePtr target, catalog.require_source(statement.name, statement.position));
-  HW_SQL_TRY(check_takes_values(*target, statement.position));
+  HW_ASSIGN(const SourcePtr target, catalog.require_source(statement.name, statement.position));
+  HW_TRY(check_takes_values(*target, statement.position));
   const std::vector<ColumnDefinition> columns = inserted_columns(statement, *target);
   if (columns.size() != statement.values.size()) {
     return invalid(fmt::format("Expected {} values, but got {}.", columns.size(), statement.values.size()),
@@ -94,7 +94,7 @@ SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog
   std::set<std::string_view> seen;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     if (!seen.insert(columns[i].name).second) return invalid("This column is listed twice.", columns[i].position);
-    HW_SQL_TRY(assign_column(columns[i], *statement.values[i], catalog, inserted));
+    HW_TRY(assign_column(columns[i], *statement.values[i], catalog, inserted));
   }
   for (const Column& key : target->columns_of(RecordPart::key)) {
     if (target->kind == SourceKind::stream || seen.contains(key.name)) continue;
@@ -106,9 +106,9 @@ SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog
 
 SqlResult<InsertedRecord> encode_insert(const Statement& statement, const Catalog& catalog,
                                         const RegistryPtr& registry) {
-  HW_SQL_ASSIGN(const InsertedRow inserted, evaluate_insert(statement, catalog));
-  HW_SQL_ASSIGN(RowInserter inserter, RowInserter::open(inserted.target, registry));
-  HW_SQL_ASSIGN(InsertedRecord record, inserter.encode(inserted.row));
+  HW_ASSIGN(const InsertedRow inserted, evaluate_insert(statement, catalog));
+  HW_ASSIGN(RowInserter inserter, RowInserter::open(inserted.target, registry));
+  HW_ASSIGN(InsertedRecord record, inserter.encode(inserted.row));
   record.timestamp = inserted.timestamp;
   return record;
 }

@@ -73,15 +73,15 @@ class TopologyBuilder {
   TopologyBuilder(const Plan& plan, const ExecutionContext& context) : plan_(plan), context_(context) {}
 
   SqlResult<Topology> persistent(const Source& target) {
-    HW_SQL_TRY(add_steps());
-    if (!target.read_only) HW_SQL_TRY(add_sink(target));
+    HW_TRY(add_steps());
+    if (!target.read_only) HW_TRY(add_sink(target));
     std::optional<TableView> table;
     if (target.kind == SourceKind::table) table = add_view(target);
     return Topology{std::move(graph_), error_handler(plan_, context_.log), std::move(table)};
   }
 
   SqlResult<Topology> push(const RowConsumer& consumer) {
-    HW_SQL_TRY(add_steps());
+    HW_TRY(add_steps());
     const auto deliver = [consumer, columns = plan_.analysis.columns, kind = plan_.analysis.kind](const Event& event,
                                                                                                   Output&) {
       if (event.value != nullptr) {
@@ -107,7 +107,7 @@ class TopologyBuilder {
 
   SqlResult<void> add_steps() {
     for (const Step& step : plan_.steps) {
-      HW_SQL_ASSIGN(
+      HW_ASSIGN(
           const NodeId node,
           std::visit([&](const auto& operation) -> SqlResult<NodeId> { return add(operation, step); }, step.operation));
       nodes_.push_back(graph_.name(node, fmt::format("{}-{}", step.name(), nodes_.size())));
@@ -135,7 +135,7 @@ class TopologyBuilder {
   SqlResult<NodeId> add(const ReadStep& read, const Step&) {
     const Source& source = *read.source;
     const Columns decoded = decoded_columns(source, read.columns);
-    HW_SQL_ASSIGN(auto timestamp, timestamp_extractor(source, decoded));
+    HW_ASSIGN(auto timestamp, timestamp_extractor(source, decoded));
     const NodeId node =
         graph_.source(source.topic, topic_format(source, context_.registry, &decoded), std::move(timestamp));
     if (schema_text(decoded) == schema_text(read.columns)) return node;
@@ -220,7 +220,7 @@ class TopologyBuilder {
 
   SqlResult<void> add_sink(const Source& target) {
     NodeId node = nodes_.back();
-    HW_SQL_ASSIGN(const auto extract, timestamp_extractor(target, target.columns_of(RecordPart::value)));
+    HW_ASSIGN(const auto extract, timestamp_extractor(target, target.columns_of(RecordPart::value)));
     if (extract) {
       node = graph_.transform(node, [extract, log = context_.log](Event event, Output& out) {
         const auto time = extract(event);

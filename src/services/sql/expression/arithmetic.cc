@@ -119,8 +119,8 @@ SqlResult<NodePtr> bind_arithmetic(char op, const NodePtr& left, const NodePtr& 
   }
   const TypeKind kind = std::max(left->type().kind(), right->type().kind());
   if (kind == TypeKind::float64) {
-    HW_SQL_ASSIGN(const NodePtr first, left->constant() != nullptr ? coerce(left, kind) : left);
-    HW_SQL_ASSIGN(const NodePtr second, right->constant() != nullptr ? coerce(right, kind) : right);
+    HW_ASSIGN(const NodePtr first, left->constant() != nullptr ? coerce(left, kind) : left);
+    HW_ASSIGN(const NodePtr second, right->constant() != nullptr ? coerce(right, kind) : right);
     return binary_node(kind, first, second, [op](EvalFrame&, const Value& a, const Value& b) {
       return Value::float64(double_operation(op, a.as_double(), b.as_double()));
     });

@@ -24,11 +24,11 @@ std::vector<Argument> describe_arguments(const Expr& call, const Nodes& nodes) {
 }
 
 SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes) {
-  HW_SQL_ASSIGN(ResolvedFunction function, resolve_function(call, describe_arguments(call, nodes)));
+  HW_ASSIGN(ResolvedFunction function, resolve_function(call, describe_arguments(call, nodes)));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     // A function sees each decimal with its own scale.
     if (nodes[i]->type().is(TypeKind::decimal) && function.match.types[i].is(TypeKind::decimal)) continue;
-    HW_SQL_ASSIGN(nodes[i], coerce(nodes[i], function.match.types[i]));
+    HW_ASSIGN(nodes[i], coerce(nodes[i], function.match.types[i]));
   }
   return function;
 }
@@ -74,21 +74,21 @@ class Binder {
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
-    if (node) HW_SQL_TRY((*node)->type().check_limits(expr.position));
+    if (node) HW_TRY((*node)->type().check_limits(expr.position));
     return node;
   }
 
   SqlResult<Nodes> bind_all(std::span<const ExprPtr> expressions) {
     Nodes nodes;
     for (const ExprPtr& expr : expressions) {
-      HW_SQL_ASSIGN(nodes.emplace_back(), bind(*expr));
+      HW_ASSIGN(nodes.emplace_back(), bind(*expr));
     }
     return nodes;
   }
 
   SqlResult<NodePtr> bind_function(const Expr& call) {
-    HW_SQL_ASSIGN(Nodes operands, bind_all(call.args));
-    HW_SQL_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands));
+    HW_ASSIGN(Nodes operands, bind_all(call.args));
+    HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
     const PreparedScalar function(*resolved.overload.scalar, std::move(resolved.match),
                                   describe_arguments(call, operands));
@@ -114,11 +114,10 @@ class Binder {
       return invalid("Only TRANSFORM, FILTER and REDUCE take a lambda, as their last arguments.");
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;
     if (has_subject) variables_.emplace_back();
-    HW_SQL_ASSIGN(Nodes operands, bind_all(expr.args));
+    HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
-    if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between)
-      HW_SQL_TRY(read_time_literals(expr, operands));
-    HW_SQL_ASSIGN(const NodePtr node, build(expr, operands));
+    if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
+    HW_ASSIGN(const NodePtr node, build(expr, operands));
     return expr.kind == ExprKind::lambda_variable ? node : fold(node, operands);
   }
 
@@ -193,12 +192,12 @@ class Binder {
     const NodePtr subject = expr.args[0]->kind <= ExprKind::column ? args[0] : variable_node(args[0]->type(), index);
     Nodes rest(args.begin() + 1, args.end());
     for (std::size_t i = 0; i + 1 < rest.size(); i += 2) {
-      HW_SQL_ASSIGN(rest[i], bind_comparison(is_between ? ">=" : "=", subject, rest[i]));
+      HW_ASSIGN(rest[i], bind_comparison(is_between ? ">=" : "=", subject, rest[i]));
     }
     if (is_between) {
-      HW_SQL_ASSIGN(rest[1], bind_comparison("<=", subject, rest[1]));
+      HW_ASSIGN(rest[1], bind_comparison("<=", subject, rest[1]));
     }
-    HW_SQL_ASSIGN(NodePtr body, is_between ? bind_logical(ExprKind::logical_and, rest) : bind_case(rest));
+    HW_ASSIGN(NodePtr body, is_between ? bind_logical(ExprKind::logical_and, rest) : bind_case(rest));
     if (subject == args[0]) return body;
     return make_node(body->type(), [index, body, operand = args[0]](EvalFrame& frame) {
       frame.variables.resize(std::max(frame.variables.size(), index + 1));
@@ -208,14 +207,14 @@ class Binder {
   }
 
   SqlResult<NodePtr> bind_cast(const NodePtr& operand, const TypeName& name) const {
-    HW_SQL_ASSIGN(const Type type, resolve_type(name, scope_.types));
+    HW_ASSIGN(const Type type, resolve_type(name, scope_.types));
     if (!can_cast(operand->type(), type))
       return invalid("Cannot CAST " + operand->type().text() + " to " + type.text() + ".");
     return make_conversion(operand, type, Conversion::cast);
   }
 
   SqlResult<NodePtr> bind_scalar_call(const Expr& call) {
-    HW_SQL_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
+    HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
     if (function_kind(call.text) != FunctionKind::scalar)
       return invalid(call.text + " is not a scalar function and cannot be used here.");
     return entry->overloads[0].scalar == nullptr ? bind_lambda_call(call, *entry) : bind_function(call);
@@ -225,7 +224,7 @@ class Binder {
     const auto misuse = [&] { return invalid(call.text + " does not accept these arguments. " + usage_of(entry)); };
     const std::size_t values = call.text == "REDUCE" ? 2 : 1;
     if (call.args.size() <= values) return misuse();
-    HW_SQL_ASSIGN(const Nodes inputs, bind_all(std::span(call.args).first(values)));
+    HW_ASSIGN(const Nodes inputs, bind_all(std::span(call.args).first(values)));
     const Type& collection = inputs[0]->type();
     if (!collection.is(TypeKind::array) && !collection.is(TypeKind::map)) return misuse();
     if (call.args.size() != values + (call.text == "TRANSFORM" ? collection.fields().size() : 1)) return misuse();
@@ -240,7 +239,7 @@ class Binder {
           return invalid("The parameters of a lambda need distinct names.", lambda->position);
         variables_[first + i].name = lambda->names[i];
       }
-      HW_SQL_ASSIGN(bodies.emplace_back(), bind(*lambda->args[0]));
+      HW_ASSIGN(bodies.emplace_back(), bind(*lambda->args[0]));
     }
     variables_.resize(first);
     if (call.text == "FILTER") return bind_filter(inputs[0], bodies[0], first);
@@ -291,7 +290,7 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const CustomTypes& types) {
   const Scope scope{.types = types};
-  HW_SQL_ASSIGN(const NodePtr node, Binder(scope).bind(expr));
+  HW_ASSIGN(const NodePtr node, Binder(scope).bind(expr));
   if (!can_assign(node->type(), type))
     return invalid("Expected " + type.text() + ", not " + node->type().text() + ".", expr.position);
   std::string error;
@@ -310,8 +309,8 @@ FunctionKind function_kind(std::string_view name) {
 SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   Expr full = call;
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
-  HW_SQL_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
-  HW_SQL_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands));
+  HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
+  HW_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands));
   BoundAggregate bound;
   AggregateSetup setup{.result = resolved.match.result, .properties = scope.properties};
   for (std::size_t i = 0; i < operands.size(); ++i) {

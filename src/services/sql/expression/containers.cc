@@ -19,13 +19,13 @@ SqlResult<Type> constructed_type(const Expr& expr, Nodes& items) {
     return Type::structure(std::move(fields));
   }
   if (expr.kind == ExprKind::make_array) {
-    HW_SQL_ASSIGN(const Type element, coerce_list(items));
+    HW_ASSIGN(const Type element, coerce_list(items));
     return Type::array(element);
   }
   std::array<Nodes, 2> sides;
   for (std::size_t i = 0; i < items.size(); ++i) sides[i % 2].push_back(items[i]);
-  HW_SQL_ASSIGN(const Type key, coerce_list(sides[0]));
-  HW_SQL_ASSIGN(const Type value, coerce_list(sides[1]));
+  HW_ASSIGN(const Type key, coerce_list(sides[0]));
+  HW_ASSIGN(const Type value, coerce_list(sides[1]));
   for (std::size_t i = 0; i < items.size(); ++i) items[i] = sides[i % 2][i / 2];
   return Type::map(key, value);
 }
@@ -63,7 +63,7 @@ SqlResult<NodePtr> bind_field(const NodePtr& base, const std::string& name) {
 SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index) {
   const Type& type = base->type();
   if (type.is(TypeKind::map) && can_assign(index->type(), type.key())) {
-    HW_SQL_ASSIGN(index, coerce(index, type.key()));
+    HW_ASSIGN(index, coerce(index, type.key()));
     return make_node(type.element(), [=](EvalFrame& frame) {
       const Value map = base->evaluate(frame);
       const Value* found = map.is_null() ? nullptr : map.find(index->evaluate(frame));
@@ -81,7 +81,7 @@ SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index) {
 }
 
 SqlResult<NodePtr> bind_constructor(const Expr& expr, Nodes items) {
-  HW_SQL_ASSIGN(const Type type, constructed_type(expr, items));
+  HW_ASSIGN(const Type type, constructed_type(expr, items));
   return make_node(type, [=](EvalFrame& frame) {
     const bool failed_before = frame.lambda_failed;
     std::vector<Value> values(items.size());
@@ -126,7 +126,7 @@ SqlResult<NodePtr> bind_reduce(const NodePtr& collection, const NodePtr& initial
     return invalid("The lambda of REDUCE returns " + body->type().text() + ", but its state is " +
                    initial->type().text() + ". Add a CAST.");
   }
-  HW_SQL_ASSIGN(body, coerce(body, initial->type()));
+  HW_ASSIGN(body, coerce(body, initial->type()));
   return make_node(initial->type(), [=](EvalFrame& frame) {
     Value state = initial->evaluate(frame);
     if (state.is_null()) return state;

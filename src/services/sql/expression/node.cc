@@ -78,9 +78,9 @@ SqlResult<Type> coerce_list(Nodes& nodes) {
     if (!next) return invalid(common.text() + " and " + node->type().text() + " have no common type. Add a CAST.");
     common = *next;
   }
-  HW_SQL_TRY(common.check_limits({}));
+  HW_TRY(common.check_limits({}));
   for (NodePtr& node : nodes) {
-    HW_SQL_ASSIGN(node, coerce(node, common));
+    HW_ASSIGN(node, coerce(node, common));
   }
   return common;
 }

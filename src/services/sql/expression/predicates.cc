@@ -15,8 +15,8 @@ SqlResult<Type> make_comparable(NodePtr& left, NodePtr& right) {
   if (Type(high).is_temporal() && (low == TypeKind::string || low == TypeKind::date)) type = high;
   if (!type) return invalid("Cannot compare " + left->type().text() + " with " + right->type().text() + ".");
   if (type->is(TypeKind::decimal)) return *type;
-  HW_SQL_ASSIGN(left, coerce(left, *type));
-  HW_SQL_ASSIGN(right, coerce(right, *type));
+  HW_ASSIGN(left, coerce(left, *type));
+  HW_ASSIGN(right, coerce(right, *type));
   return *type;
 }
 
@@ -44,7 +44,7 @@ SqlResult<void> require_boolean(const NodePtr& node, const std::string& user) {
 }  // namespace
 
 SqlResult<NodePtr> bind_comparison(std::string_view op, NodePtr left, NodePtr right) {
-  HW_SQL_ASSIGN(const Type type, make_comparable(left, right));
+  HW_ASSIGN(const Type type, make_comparable(left, right));
   if ((type.is_nested() || type.is(TypeKind::boolean)) && op != "=" && op != "<>")
     return invalid(type.text() + " can only be compared with = and <>.");
   if (type.kind() <= TypeKind::bigint || type.is_temporal())
@@ -59,15 +59,15 @@ SqlResult<NodePtr> bind_comparison(std::string_view op, NodePtr left, NodePtr ri
 }
 
 SqlResult<NodePtr> bind_is_distinct(NodePtr left, NodePtr right) {
-  HW_SQL_ASSIGN(const Type type, make_comparable(left, right));
-  HW_SQL_ASSIGN(left, coerce(left, type));
-  HW_SQL_ASSIGN(right, coerce(right, type));
+  HW_ASSIGN(const Type type, make_comparable(left, right));
+  HW_ASSIGN(left, coerce(left, type));
+  HW_ASSIGN(right, coerce(right, type));
   return make_node(TypeKind::boolean,
                    [=](EvalFrame& frame) { return Value::boolean(left->evaluate(frame) != right->evaluate(frame)); });
 }
 
 SqlResult<NodePtr> bind_logical(ExprKind kind, const Nodes& operands) {
-  for (const NodePtr& operand : operands) HW_SQL_TRY(require_boolean(operand, "AND, OR or NOT"));
+  for (const NodePtr& operand : operands) HW_TRY(require_boolean(operand, "AND, OR or NOT"));
   if (kind == ExprKind::logical_not) {
     return make_node(TypeKind::boolean, [operand = operands[0]](EvalFrame& frame) {
       const Value value = operand->evaluate(frame);
@@ -86,7 +86,7 @@ SqlResult<NodePtr> bind_logical(ExprKind kind, const Nodes& operands) {
 }
 
 SqlResult<NodePtr> bind_in_list(Nodes operands) {
-  HW_SQL_TRY(coerce_list(operands));
+  HW_TRY(coerce_list(operands));
   std::unordered_set<Value, serde::ValueHash> constants;
   Nodes others;
   for (const NodePtr& item : std::span(operands).subspan(1)) {
@@ -108,7 +108,7 @@ SqlResult<NodePtr> bind_case(const Nodes& operands) {
   Nodes results;
   for (std::size_t i = 0; i < operands.size(); ++i)
     (i % 2 == 0 && i + 1 < operands.size() ? conditions : results).push_back(operands[i]);
-  for (const NodePtr& condition : conditions) HW_SQL_TRY(require_boolean(condition, "WHEN"));
+  for (const NodePtr& condition : conditions) HW_TRY(require_boolean(condition, "WHEN"));
   Type type;
   for (const NodePtr& result : results) {
     const auto common = common_type(type, result->type());
@@ -118,7 +118,7 @@ SqlResult<NodePtr> bind_case(const Nodes& operands) {
     type = *common;
   }
   if (type.is(TypeKind::null)) return invalid("All results of CASE are NULL. CAST one of them to a type.");
-  HW_SQL_TRY(coerce_list(results));
+  HW_TRY(coerce_list(results));
   return make_node(type, [conditions, results](EvalFrame& frame) {
     std::size_t chosen = 0;
     while (chosen < conditions.size() && !conditions[chosen]->evaluate(frame).as_bool()) ++chosen;

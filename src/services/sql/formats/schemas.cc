@@ -55,8 +55,7 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
     return invalid(fmt::format("{} is {}, but the statement uses {}.", subject, serde::format_name(schema.format()),
                                format_name(format.kind)));
   }
-  HW_SQL_ASSIGN(const serde::Schema model,
-                about_schema(source, part, schema.to_model(translation_options(source, part))));
+  HW_ASSIGN(const serde::Schema model, about_schema(source, part, schema.to_model(translation_options(source, part))));
   const std::optional<Type> type = to_type(model, names);
   if (!type) return invalid(subject + " has no SQL type. Declare the columns.");
   const ColumnRole role = part == RecordPart::key ? ColumnRole::key : ColumnRole::value;
@@ -72,7 +71,7 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
 // The schema with the given id must start with the query's columns.
 SqlResult<void> check_result_fits(const Source& source, RecordPart part, const serde::ParsedSchema& schema) {
   const Columns own = source.columns_of(part);
-  HW_SQL_ASSIGN(Columns theirs, columns_of_schema(source, part, schema, NameCase::keep));
+  HW_ASSIGN(Columns theirs, columns_of_schema(source, part, schema, NameCase::keep));
   if (source.format_of(part).unwrapped) theirs[0].name = own[0].name;
   if ((schema_text(theirs) + ",").starts_with(schema_text(own) + ",")) return {};
   return invalid(fmt::format("The query's {} columns ({}) must be the first ones of the schema with the given id ({}).",
@@ -92,11 +91,11 @@ bool has_declared_columns(const Source& source, RecordPart part, const serde::Pa
 
 SqlResult<serde::SchemaText> schema_to_register(const Source& source, RecordPart part, serde::Registry& registry) {
   if (const auto id = source.format_of(part).schema_id) {
-    HW_SQL_ASSIGN(const auto found, about_schema(source, part, registry.by_id(*id)));
-    if (source.derived) HW_SQL_TRY(check_result_fits(source, part, *found.schema));
+    HW_ASSIGN(const auto found, about_schema(source, part, registry.by_id(*id)));
+    if (source.derived) HW_TRY(check_result_fits(source, part, *found.schema));
     return serde::SchemaText{found.schema->format(), found.schema->canonical(), found.references};
   }
-  HW_SQL_ASSIGN(const auto schema, about_schema(source, part, generate_schema(source, part)));
+  HW_ASSIGN(const auto schema, about_schema(source, part, generate_schema(source, part)));
   return serde::SchemaText{schema->format(), schema->canonical()};
 }
 
@@ -115,7 +114,7 @@ SqlResult<void> check_format(const Source& source, RecordPart part) {
       return refuse(fmt::format("column {} of type {}", quote_identifier(column.name), column.type.text()));
   }
   if (!columns.empty() && !format.schema_id && (uses_registry(format.kind) || is_protobuf(format.kind))) {
-    HW_SQL_TRY(about_schema(source, part, generate_schema(source, part)));
+    HW_TRY(about_schema(source, part, generate_schema(source, part)));
   }
   return {};
 }
@@ -130,10 +129,10 @@ SqlResult<Columns> infer_columns(Source& source, RecordPart part, const Registry
           "The Schema Registry has no subject '{}'. Register a schema, or declare the {} columns{}.",
           source.subject(part), part_name(part), part == RecordPart::key ? ", or set KEY_FORMAT='NONE'" : ""));
     }
-    HW_SQL_ASSIGN(const auto schema, about_schema(source, part, generate_schema(*pending, part)));
+    HW_ASSIGN(const auto schema, about_schema(source, part, generate_schema(*pending, part)));
     return columns_of_schema(source, part, *schema, NameCase::upper);
   }
-  HW_SQL_TRY(about_schema(source, part, found));
+  HW_TRY(about_schema(source, part, found));
   const NameCase names = format.schema_id ? NameCase::keep : NameCase::upper;
   format.schema_id = found->id;
   return columns_of_schema(source, part, *found->schema, names);
@@ -143,10 +142,9 @@ SqlResult<void> check_registry(const Source& source, RecordPart part, const Regi
   if (!needs_schema(source, part)) return {};
   if (!registry) return no_registry(source.format_of(part).kind);
   if (!source.derived) return {};
-  HW_SQL_ASSIGN(const serde::SchemaText schema, schema_to_register(source, part, *registry));
+  HW_ASSIGN(const serde::SchemaText schema, schema_to_register(source, part, *registry));
   if (registry->lookup(source.subject(part), schema)) return {};
-  HW_SQL_ASSIGN(const auto problems,
-                about_schema(source, part, registry->incompatibilities(source.subject(part), schema)));
+  HW_ASSIGN(const auto problems, about_schema(source, part, registry->incompatibilities(source.subject(part), schema)));
   if (problems.empty()) return {};
   return invalid(
       fmt::format("The result's schema is incompatible with subject '{}': {}", source.subject(part), problems[0]));
@@ -157,15 +155,15 @@ SqlResult<void> register_schema(Source& source, RecordPart part, const RegistryP
   DataFormat& format = source.format_of(part);
   if (!registry) return no_registry(format.kind);
   if (const auto latest = registry->by_version(source.subject(part)); !source.derived && !is_missing(latest)) {
-    HW_SQL_TRY(about_schema(source, part, latest));
+    HW_TRY(about_schema(source, part, latest));
     if (!format.schema_id && has_declared_columns(source, part, *latest->schema)) format.schema_id = latest->id;
     if (format.schema_id.value_or(latest->id) == latest->id) return {};
   }
-  HW_SQL_ASSIGN(const serde::SchemaText schema, schema_to_register(source, part, *registry));
+  HW_ASSIGN(const serde::SchemaText schema, schema_to_register(source, part, *registry));
   const auto result = registry->add(source.subject(part), schema);
   // Nothing is written to a read-only source, so a user who may only read can declare one.
   if (!result && source.read_only && lacks_permission(result.error())) return {};
-  HW_SQL_ASSIGN(const auto added, about_schema(source, part, result));
+  HW_ASSIGN(const auto added, about_schema(source, part, result));
   if (!format.schema_id) format.schema_id = added.id;
   return {};
 }

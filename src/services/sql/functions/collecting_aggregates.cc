@@ -159,7 +159,7 @@ class ValueCounts : public Aggregate {
   Result<void> add(Value& state, std::span<const Value> row) const override { return adjust(state, row[0], 1); }
   Result<void> undo(Value& state, std::span<const Value> row) const override { return adjust(state, row[0], -1); }
   Result<void> merge(Value& state, const Value& later) const override {
-    for (std::size_t i = 0; i < later.size(); ++i) HW_SQL_TRY(adjust(state, later.key(i), later.value(i).as_int()));
+    for (std::size_t i = 0; i < later.size(); ++i) HW_TRY(adjust(state, later.key(i), later.value(i).as_int()));
     return {};
   }
 

@@ -55,7 +55,7 @@ class Sum final : public WeightedAggregate {
     if (row[0].type() != serde::Type::array) return add_term(state, row[0], weight);
     Value total = state;
     for (const Value& term : row[0].items()) {
-      if (!term.is_null()) HW_SQL_TRY(add_term(total, term, weight));
+      if (!term.is_null()) HW_TRY(add_term(total, term, weight));
     }
     state = std::move(total);
     return {};

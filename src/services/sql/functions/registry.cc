@@ -67,7 +67,7 @@ std::string usage_of(const FunctionEntry& entry) {
 }
 
 SqlResult<ResolvedFunction> resolve_function(const Expr& call, std::span<const Argument> arguments) {
-  HW_SQL_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
+  HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
   for (const Overload& overload : entry->overloads) {
     auto match = match_signature(overload.signature, arguments);
     if (!match) continue;

@@ -12,7 +12,7 @@ constexpr std::int64_t max_windows_per_record = 100'000;
 SqlResult<void> add_relation(const Relation& relation, const Catalog& catalog, QueryUse use, Analysis& analysis) {
   if (analysis.sources.size() > max_joins)
     return invalid(fmt::format("A query may have at most {} joins.", max_joins), relation.position);
-  HW_SQL_ASSIGN(const SourcePtr source, catalog.require_source(relation.name, relation.position));
+  HW_ASSIGN(const SourcePtr source, catalog.require_source(relation.name, relation.position));
   for (const AliasedSource& other : analysis.sources) {
     if (other.source == source) return invalid("A source may appear only once in a query.", relation.position);
     if (other.alias == relation.alias) return invalid("Two sources have the same alias.", relation.position);
@@ -71,8 +71,8 @@ SqlResult<void> resolve_keys(const NameScope& scope, std::string_view clause, st
     return invalid(fmt::format("{} takes at most {} expressions.", clause, max_columns), keys[0]->position);
   std::set<std::string> seen;
   for (ExprPtr& key : keys) {
-    HW_SQL_ASSIGN(key, scope.resolve(key, clause));
-    HW_SQL_TRY(check_scalar(key, clause));
+    HW_ASSIGN(key, scope.resolve(key, clause));
+    HW_TRY(check_scalar(key, clause));
     if (!seen.insert(to_sql(*key)).second)
       return invalid(fmt::format("{} lists {} twice.", clause, to_sql(*key)), key->position);
   }
@@ -81,13 +81,13 @@ SqlResult<void> resolve_keys(const NameScope& scope, std::string_view clause, st
 
 SqlResult<void> resolve_clauses(const NameScope& scope, Query& query) {
   if (query.where) {
-    HW_SQL_ASSIGN(query.where, scope.resolve(query.where, "WHERE"));
-    HW_SQL_TRY(check_scalar(query.where, "WHERE"));
+    HW_ASSIGN(query.where, scope.resolve(query.where, "WHERE"));
+    HW_TRY(check_scalar(query.where, "WHERE"));
   }
   if (query.having) {
-    HW_SQL_ASSIGN(query.having, scope.resolve(query.having, "HAVING"));
+    HW_ASSIGN(query.having, scope.resolve(query.having, "HAVING"));
   }
-  HW_SQL_TRY(resolve_keys(scope, "GROUP BY", query.group_by));
+  HW_TRY(resolve_keys(scope, "GROUP BY", query.group_by));
   return resolve_keys(scope, "PARTITION BY", query.partition_by);
 }
 
@@ -100,7 +100,7 @@ SqlResult<void> find_calls(Analysis& analysis) {
   analysis.table_functions = calls_in(results, FunctionKind::table);
   for (const auto* calls : {&analysis.aggregates, &analysis.table_functions}) {
     for (const ExprPtr& call : *calls) {
-      for (const ExprPtr& arg : call->args) HW_SQL_TRY(check_scalar(arg, "an argument of " + call->text));
+      for (const ExprPtr& arg : call->args) HW_TRY(check_scalar(arg, "an argument of " + call->text));
     }
   }
   if (!analysis.table_functions.empty() && analysis.kind == SourceKind::table) {
@@ -130,20 +130,20 @@ SqlResult<void> check_window_bounds(const Analysis& analysis) {
 
 SqlResult<Analysis> analyze(const Query& query, const Catalog& catalog, QueryUse use) {
   Analysis analysis{.query = query};
-  HW_SQL_TRY(add_relation(query.from, catalog, use, analysis));
-  for (const Join& join : query.joins) HW_SQL_TRY(add_relation(join.right, catalog, use, analysis));
+  HW_TRY(add_relation(query.from, catalog, use, analysis));
+  for (const Join& join : query.joins) HW_TRY(add_relation(join.right, catalog, use, analysis));
   analysis.kind = analysis.sources[0].source->kind;
-  HW_SQL_TRY(check_clauses(query, analysis.kind, use));
+  HW_TRY(check_clauses(query, analysis.kind, use));
   NameScope scope(analysis.sources);
-  HW_SQL_TRY(analyze_joins(scope, analysis));
+  HW_TRY(analyze_joins(scope, analysis));
   if (query.window) {
     for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) scope.add(query.from.alias, bound);
   }
   if (!query.group_by.empty()) analysis.kind = SourceKind::table;
-  HW_SQL_TRY(resolve_clauses(scope, analysis.query));
-  HW_SQL_TRY(analyze_projection(scope, catalog, use, analysis));
-  HW_SQL_TRY(find_calls(analysis));
-  if (query.window) HW_SQL_TRY(check_window_bounds(analysis));
+  HW_TRY(resolve_clauses(scope, analysis.query));
+  HW_TRY(analyze_projection(scope, catalog, use, analysis));
+  HW_TRY(find_calls(analysis));
+  if (query.window) HW_TRY(check_window_bounds(analysis));
   return analysis;
 }
 

@@ -27,15 +27,15 @@ SqlResult<std::size_t> referenced_source(const ExprPtr& side, const std::vector<
 }
 
 SqlResult<AnalyzedJoin> resolve_condition(const Join& join, const NameScope& scope, const Analysis& analysis) {
-  HW_SQL_ASSIGN(const ExprPtr condition, scope.resolve(join.condition, "JOIN ON"));
+  HW_ASSIGN(const ExprPtr condition, scope.resolve(join.condition, "JOIN ON"));
   if (condition->kind != ExprKind::comparison || condition->text != "=") {
     return invalid("A join condition must be one equality. Move other conditions to WHERE, or compare two STRUCTs.",
                    condition->position);
   }
   AnalyzedJoin result{
       .kind = join.kind, .within = join.within, .left = condition->args[0], .right = condition->args[1]};
-  HW_SQL_ASSIGN(std::size_t left, referenced_source(result.left, analysis.sources));
-  HW_SQL_ASSIGN(std::size_t right, referenced_source(result.right, analysis.sources));
+  HW_ASSIGN(std::size_t left, referenced_source(result.left, analysis.sources));
+  HW_ASSIGN(std::size_t right, referenced_source(result.right, analysis.sources));
   if (left > right) {
     std::swap(left, right);
     std::swap(result.left, result.right);
@@ -129,9 +129,9 @@ SqlResult<void> analyze_joins(NameScope& scope, Analysis& analysis) {
   if (analysis.query.joins.empty()) return {};
   for (const Join& written : analysis.query.joins) {
     const Source& right = *analysis.sources[analysis.joins.size() + 1].source;
-    HW_SQL_ASSIGN(AnalyzedJoin join, resolve_condition(written, scope, analysis));
-    HW_SQL_ASSIGN(join.strategy, choose_strategy(join, right, analysis, written.right.position));
-    HW_SQL_TRY(check_joinable(join, *analysis.sources[0].source, right, written.right.position));
+    HW_ASSIGN(AnalyzedJoin join, resolve_condition(written, scope, analysis));
+    HW_ASSIGN(join.strategy, choose_strategy(join, right, analysis, written.right.position));
+    HW_TRY(check_joinable(join, *analysis.sources[0].source, right, written.right.position));
     advance_key(join, analysis.input_key);
     analysis.joins.push_back(std::move(join));
   }

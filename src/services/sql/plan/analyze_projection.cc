@@ -16,7 +16,7 @@ class SelectExpander {
 
   SqlResult<void> add(const SelectItem& item) {
     if (item.kind == SelectItem::Kind::all_columns) return add_star(item);
-    HW_SQL_ASSIGN(const ExprPtr expr, scope_.resolve(item.expr, "SELECT"));
+    HW_ASSIGN(const ExprPtr expr, scope_.resolve(item.expr, "SELECT"));
     if (item.kind == SelectItem::Kind::all_fields) return add_fields(expr);
     const std::string name = item.alias.empty() ? name_of(*expr) : item.alias;
     const bool own_name = expr->kind == ExprKind::column && expr->text == name;
@@ -70,7 +70,7 @@ class SelectExpander {
   SqlResult<void> add_star(const SelectItem& item) {
     std::string only;
     if (!item.qualifier.empty()) {
-      HW_SQL_ASSIGN(only, scope_.resolve_qualifier(item.qualifier, item.position));
+      HW_ASSIGN(only, scope_.resolve_qualifier(item.qualifier, item.position));
     }
     std::vector<ExprPtr> keys;
     if (only.empty() || analysis_.joins.empty()) {
@@ -91,7 +91,7 @@ class SelectExpander {
   }
 
   SqlResult<void> add_fields(const ExprPtr& expr) {
-    HW_SQL_ASSIGN(const std::vector<std::string> names, struct_field_names(expr, analysis_.sources, catalog_));
+    HW_ASSIGN(const std::vector<std::string> names, struct_field_names(expr, analysis_.sources, catalog_));
     for (const std::string& name : names) {
       analysis_.columns.push_back(
           {name, make_expr({.kind = ExprKind::field, .text = name, .args = {expr}, .position = expr->position})});
@@ -142,12 +142,12 @@ SqlResult<void> mark_key(const std::vector<ExprPtr>& candidates, std::size_t ind
 SqlResult<void> analyze_projection(const NameScope& scope, const Catalog& catalog, QueryUse use, Analysis& analysis) {
   SelectExpander expander(scope, catalog, use, analysis);
   for (const SelectItem& item : analysis.query.select) {
-    HW_SQL_TRY(expander.add(item));
+    HW_TRY(expander.add(item));
     if (analysis.columns.size() > max_columns)
       return invalid(fmt::format("A query may select at most {} columns.", max_columns), item.position);
   }
   const KeyExpressions key = result_key(analysis);
-  for (std::size_t i = 0; i < key.size(); ++i) HW_SQL_TRY(mark_key(key[i], i, use, analysis));
+  for (std::size_t i = 0; i < key.size(); ++i) HW_TRY(mark_key(key[i], i, use, analysis));
   std::set<std::string_view> names;
   for (const ResultColumn& column : analysis.columns) {
     if (names.insert(column.name).second) continue;

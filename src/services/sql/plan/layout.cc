@@ -69,14 +69,14 @@ SqlResult<std::vector<std::string>> struct_field_names(const ExprPtr& expr, cons
   for (const auto& [alias, source] : sources) layout.add(alias, source->readable_columns());
   const Scope scope = layout.scope(catalog);
   for (const ExprPtr& call : calls_in({expr}, FunctionKind::aggregate)) {
-    HW_SQL_ASSIGN(const BoundAggregate aggregate, bind_aggregate(*call, scope));
+    HW_ASSIGN(const BoundAggregate aggregate, bind_aggregate(*call, scope));
     layout.add(call, aggregate.function->type());
   }
   for (const ExprPtr& call : calls_in({expr}, FunctionKind::table)) {
-    HW_SQL_ASSIGN(const BoundExpr rows, bind_table_function(*call, scope));
+    HW_ASSIGN(const BoundExpr rows, bind_table_function(*call, scope));
     layout.add(call, rows.type().element());
   }
-  HW_SQL_ASSIGN(const BoundExpr bound, bind_expression(*expr, scope));
+  HW_ASSIGN(const BoundExpr bound, bind_expression(*expr, scope));
   if (!bound.type().is(TypeKind::structure))
     return invalid("->* needs a STRUCT, but got " + bound.type().text() + ".", expr->position);
   std::vector<std::string> names;

@@ -30,7 +30,7 @@ SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier
 SqlResult<ExprPtr> NameScope::resolve_column(const Expr& column, std::string_view clause) const {
   std::string alias;
   if (!column.qualifier.empty()) {
-    HW_SQL_ASSIGN(alias, resolve_qualifier(column.qualifier, column.position));
+    HW_ASSIGN(alias, resolve_qualifier(column.qualifier, column.position));
   }
   const auto found = owners_.find(column.text);
   if (found == owners_.end()) {
@@ -58,7 +58,7 @@ SqlResult<ExprPtr> NameScope::resolve(const ExprPtr& expr, std::string_view clau
   if (expr->args.empty()) return expr;
   Expr copy = *expr;
   for (ExprPtr& arg : copy.args) {
-    HW_SQL_ASSIGN(arg, resolve(arg, clause));
+    HW_ASSIGN(arg, resolve(arg, clause));
   }
   return make_expr(std::move(copy));
 }

@@ -40,17 +40,17 @@ class Planner {
         use_(use) {}
 
   SqlResult<void> plan(const Source* sink) {
-    HW_SQL_TRY(read_error_settings());
+    HW_TRY(read_error_settings());
     find_used_columns();
     Flow flow = read(analysis_.sources[0]);
     if (analysis_.joins.empty() && first_source().kind == SourceKind::table)
       to_table(flow, keeps_whole_rows() ? "source" : "");
-    for (std::size_t i = 0; i < analysis_.joins.size(); ++i) HW_SQL_TRY(join(flow, i));
-    HW_SQL_TRY(filter(flow, query_.where, "WHERE"));
-    if (!query_.partition_by.empty()) HW_SQL_TRY(partition(flow));
-    if (!analysis_.table_functions.empty()) HW_SQL_TRY(explode(flow));
-    if (!query_.group_by.empty()) HW_SQL_TRY(aggregate(flow));
-    HW_SQL_TRY(filter(flow, query_.having, "HAVING"));
+    for (std::size_t i = 0; i < analysis_.joins.size(); ++i) HW_TRY(join(flow, i));
+    HW_TRY(filter(flow, query_.where, "WHERE"));
+    if (!query_.partition_by.empty()) HW_TRY(partition(flow));
+    if (!analysis_.table_functions.empty()) HW_TRY(explode(flow));
+    if (!query_.group_by.empty()) HW_TRY(aggregate(flow));
+    HW_TRY(filter(flow, query_.having, "HAVING"));
     plan_.window = flow.partitioning.window;
     return project(flow, sink);
   }
@@ -144,14 +144,14 @@ class Planner {
   SqlResult<BoundExprs> bind_key(const std::vector<ExprPtr>& expressions, const Layout& row) const {
     BoundExprs key;
     for (const ExprPtr& expr : expressions) {
-      HW_SQL_ASSIGN(key.emplace_back(), bind_expression(*expr, scope(row)));
-      HW_SQL_TRY(check_key_type(key.back().type(), *expr));
+      HW_ASSIGN(key.emplace_back(), bind_expression(*expr, scope(row)));
+      HW_TRY(check_key_type(key.back().type(), *expr));
     }
     return key;
   }
 
   SqlResult<void> rekey(Flow& flow, const std::vector<ExprPtr>& expressions, RekeyStep step = {}) {
-    HW_SQL_ASSIGN(step.key, bind_key(expressions, flow.row));
+    HW_ASSIGN(step.key, bind_key(expressions, flow.row));
     flow.key = types_of(step.key);
     add(flow, std::move(step), to_sql(expressions));
     return {};
@@ -174,11 +174,11 @@ class Planner {
   SqlResult<void> bind_join_keys(Flow& left, Flow& right, JoinStep& step) {
     const AnalyzedJoin& on = step.join;
     if (on.strategy == JoinStrategy::foreign_key) {
-      HW_SQL_ASSIGN(step.foreign_key, bind_expression(*on.left, scope(left.row)));
+      HW_ASSIGN(step.foreign_key, bind_expression(*on.left, scope(left.row)));
     } else if (!on.left_is_key) {
-      HW_SQL_TRY(rekey(left, {on.left}));
+      HW_TRY(rekey(left, {on.left}));
     }
-    if (!on.right_is_key) HW_SQL_TRY(rekey(right, {on.right}));
+    if (!on.right_is_key) HW_TRY(rekey(right, {on.right}));
     const Type& type = step.foreign_key ? step.foreign_key.type() : left.key[0];
     if (type == right.key[0]) return {};
     return invalid(fmt::format("Both sides of a join need the same type, but {} is {} and {} is {}. Use CAST.",
@@ -191,7 +191,7 @@ class Planner {
     const AliasedSource& joined = analysis_.sources[index + 1];
     Flow right = read(joined);
     JoinStep step{on, fmt::format("join-{}", index + 1)};
-    HW_SQL_TRY(bind_join_keys(left, right, step));
+    HW_TRY(bind_join_keys(left, right, step));
     copartition(left, right, step, joined.source->partitions);
     if (left.kind != first_source().kind) to_table(left, step.name + "-left");
     if (joined.source->kind == SourceKind::table) to_table(right, step.name + "-right");
@@ -207,7 +207,7 @@ class Planner {
 
   SqlResult<void> filter(Flow& flow, const ExprPtr& condition, std::string_view clause) {
     if (!condition) return {};
-    HW_SQL_ASSIGN(const BoundExpr predicate, bind_predicate(*condition, scope(flow.row), clause));
+    HW_ASSIGN(const BoundExpr predicate, bind_predicate(*condition, scope(flow.row), clause));
     add(flow, FilterStep{predicate}, to_sql(*condition));
     return {};
   }
@@ -229,7 +229,7 @@ class Planner {
   SqlResult<void> explode(Flow& flow) {
     ExplodeStep step;
     for (const ExprPtr& call : analysis_.table_functions) {
-      HW_SQL_ASSIGN(step.functions.emplace_back(), bind_table_function(*call, scope(flow.row)));
+      HW_ASSIGN(step.functions.emplace_back(), bind_table_function(*call, scope(flow.row)));
       flow.row.add(call, step.functions.back().type().element());
     }
     add(flow, std::move(step), to_sql(analysis_.table_functions));
@@ -238,13 +238,13 @@ class Planner {
 
   // Only the aggregates' arguments go through the repartition topic.
   SqlResult<void> group_stream(Flow& flow) {
-    HW_SQL_TRY(rekey(flow, query_.group_by, {.drops_nulls = true}));
+    HW_TRY(rekey(flow, query_.group_by, {.drops_nulls = true}));
     if (is_key(analysis_.input_key, query_.group_by) && !flow.partitioning.window) return {};
     Layout row;
     ProjectStep step;
     for (const ExprPtr& column : columns_in(aggregate_calls())) {
       if (row.find(*column)) continue;
-      HW_SQL_ASSIGN(step.columns.emplace_back(), bind_expression(*column, scope(flow.row)));
+      HW_ASSIGN(step.columns.emplace_back(), bind_expression(*column, scope(flow.row)));
       row.add(column, step.columns.back().type());
     }
     flow.row = std::move(row);
@@ -254,7 +254,7 @@ class Planner {
   }
 
   SqlResult<BoundAggregate> bind_call(const Expr& call, const Flow& flow) const {
-    HW_SQL_ASSIGN(BoundAggregate bound, bind_aggregate(call, scope(flow.row)));
+    HW_ASSIGN(BoundAggregate bound, bind_aggregate(call, scope(flow.row)));
     if (flow.kind == SourceKind::table && !bound.function->can_undo()) {
       return invalid(fmt::format("{} cannot aggregate a table, because it cannot retract a changed row.", call.text),
                      call.position);
@@ -272,16 +272,16 @@ class Planner {
     if (analysis_.aggregates.empty()) return refuse_without_aggregate(flow);
     AggregateStep step{.window = query_.window, .is_final = query_.emit == Emit::final};
     if (flow.kind == SourceKind::stream) {
-      HW_SQL_TRY(group_stream(flow));
+      HW_TRY(group_stream(flow));
     } else {
-      HW_SQL_ASSIGN(step.table_key, bind_key(query_.group_by, flow.row));
+      HW_ASSIGN(step.table_key, bind_key(query_.group_by, flow.row));
       flow.key = types_of(step.table_key);
       flow.partitioning = {};
     }
     Layout row;
     for (std::size_t i = 0; i < flow.key.size(); ++i) row.add(query_.group_by[i], flow.key[i]);
     for (const ExprPtr& call : aggregate_calls()) {
-      HW_SQL_ASSIGN(const BoundAggregate bound, bind_call(*call, flow));
+      HW_ASSIGN(const BoundAggregate bound, bind_call(*call, flow));
       row.add(analysis_.aggregates[step.aggregates.size()], bound.function->type());
       step.aggregates.push_back(bound);
     }
@@ -294,14 +294,14 @@ class Planner {
     flow.row = std::move(row);
     flow.kind = SourceKind::table;
     add(flow, std::move(step), std::move(detail));
-    for (const ResultColumn& column : analysis_.columns) HW_SQL_TRY(check_grouped(column.expr, flow));
+    for (const ResultColumn& column : analysis_.columns) HW_TRY(check_grouped(column.expr, flow));
     return check_grouped(query_.having, flow);
   }
 
   // A misspelled function is the likelier mistake, and binding names it.
   SqlResult<void> refuse_without_aggregate(const Flow& flow) const {
     for (const ResultColumn& column : analysis_.columns) {
-      if (flow.row.missing_column(*column.expr) == nullptr) HW_SQL_TRY(bind_expression(*column.expr, scope(flow.row)));
+      if (flow.row.missing_column(*column.expr) == nullptr) HW_TRY(bind_expression(*column.expr, scope(flow.row)));
     }
     return invalid("GROUP BY needs an aggregate function in SELECT or HAVING.", query_.group_by[0]->position);
   }
@@ -310,7 +310,7 @@ class Planner {
     const Expr* column = expr ? flow.row.missing_column(*expr) : nullptr;
     if (column == nullptr) return {};
     for (const ExprPtr& call : calls_in({expr}, FunctionKind::unknown)) {
-      HW_SQL_TRY(bind_expression({.kind = ExprKind::call, .text = call->text, .position = call->position}, {}));
+      HW_TRY(bind_expression({.kind = ExprKind::call, .text = call->text, .position = call->position}, {}));
     }
     return invalid(
         fmt::format("Column {} must be in GROUP BY or inside an aggregate function.", quote_identifier(column->text)),
@@ -318,7 +318,7 @@ class Planner {
   }
 
   static SqlResult<BoundExpr> bind_result(const ExprPtr& expr, const Scope& names, const Column* target) {
-    HW_SQL_ASSIGN(BoundExpr bound, bind_expression(*expr, names));
+    HW_ASSIGN(BoundExpr bound, bind_expression(*expr, names));
     if (bound.type().contains(TypeKind::null))
       return invalid("NULL has no type here. Write, for example, CAST(NULL AS STRING).", expr->position);
     if (target == nullptr || !target->type.is(TypeKind::decimal) || !bound.type().is_numeric() ||
@@ -327,7 +327,7 @@ class Planner {
     if (common_type(bound.type(), target->type) != target->type &&
         !(is_literal(*expr) && evaluate_as(*expr, target->type)))
       return bound;
-    HW_SQL_ASSIGN(const TypeName type, parse_type(target->type.text()));
+    HW_ASSIGN(const TypeName type, parse_type(target->type.text()));
     return bind_expression(
         *make_expr({.kind = ExprKind::cast, .args = {expr}, .type = std::make_shared<TypeName>(type)}), names);
   }
@@ -337,8 +337,8 @@ class Planner {
     ProjectStep step;
     for (const ResultColumn& column : analysis_.columns) {
       if (!in_record_key(column)) {
-        HW_SQL_ASSIGN(step.columns.emplace_back(),
-                      bind_result(column.expr, names, sink != nullptr ? sink->find(column.name) : nullptr));
+        HW_ASSIGN(step.columns.emplace_back(),
+                  bind_result(column.expr, names, sink != nullptr ? sink->find(column.name) : nullptr));
       }
       plan_.columns.push_back(column.key_index ? Column{column.name, flow.key[*column.key_index], ColumnRole::key}
                                                : Column{column.name, step.columns.back().type()});
@@ -364,15 +364,15 @@ class Planner {
 SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
                               const Source* sink) {
   const auto plan = std::make_shared<Plan>();
-  HW_SQL_ASSIGN(plan->analysis, analyze(query, catalog, use));
-  HW_SQL_TRY(Planner(*plan, catalog, properties, use).plan(sink));
+  HW_ASSIGN(plan->analysis, analyze(query, catalog, use));
+  HW_TRY(Planner(*plan, catalog, properties, use).plan(sink));
   return plan;
 }
 
 SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties) {
   const auto plan = std::make_shared<Plan>();
   plan->analysis = {.sources = {{table->name, table}}, .kind = SourceKind::table};
-  HW_SQL_TRY(Planner(*plan, {}, properties, QueryUse::push).materialize());
+  HW_TRY(Planner(*plan, {}, properties, QueryUse::push).materialize());
   return plan;
 }
 

@@ -44,8 +44,8 @@ class KeyFinder {
 
   SqlResult<KeyPatterns> patterns(const Expr& expr) const {
     if (expr.kind == ExprKind::logical_and || expr.kind == ExprKind::logical_or) {
-      HW_SQL_ASSIGN(KeyPatterns left, patterns(*expr.args[0]));
-      HW_SQL_ASSIGN(const KeyPatterns right, patterns(*expr.args[1]));
+      HW_ASSIGN(KeyPatterns left, patterns(*expr.args[0]));
+      HW_ASSIGN(const KeyPatterns right, patterns(*expr.args[1]));
       if (expr.kind == ExprKind::logical_and) return combine(left, right);
       left.insert(left.end(), right.begin(), right.end());
       return left.size() > max_key_combinations ? any_key() : left;
@@ -149,7 +149,7 @@ SqlResult<void> check_stored_columns(const Analysis& analysis) {
 
 SqlResult<void> bind_columns(const Analysis& analysis, const Scope& scope, PullPlan& plan) {
   for (const ResultColumn& column : analysis.columns) {
-    HW_SQL_ASSIGN(const BoundExpr bound, bind_expression(*column.expr, scope));
+    HW_ASSIGN(const BoundExpr bound, bind_expression(*column.expr, scope));
     if (bound.type().contains(TypeKind::null))
       return invalid("NULL has no type here. Write, for example, CAST(NULL AS STRING).", column.expr->position);
     const bool is_key =
@@ -181,19 +181,19 @@ SqlResult<void> check_pull_clauses(const Query& query) {
 }
 
 SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy) {
-  HW_SQL_TRY(check_pull_clauses(query));
-  HW_SQL_ASSIGN(const Analysis analysis, analyze(query, catalog, QueryUse::push));
-  HW_SQL_TRY(check_stored_columns(analysis));
+  HW_TRY(check_pull_clauses(query));
+  HW_ASSIGN(const Analysis analysis, analyze(query, catalog, QueryUse::push));
+  HW_TRY(check_stored_columns(analysis));
   PullPlan plan{.table = analysis.sources[0].source};
   Layout layout;
   layout.add(analysis.sources[0].alias, plan.table->readable_columns());
   const Scope scope = layout.scope(catalog);
-  HW_SQL_TRY(bind_columns(analysis, scope, plan));
+  HW_TRY(bind_columns(analysis, scope, plan));
   bool is_range = false;
   if (const ExprPtr& where = analysis.query.where) {
-    HW_SQL_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
+    HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
     const KeyFinder finder(plan.table->columns_of(RecordPart::key));
-    HW_SQL_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
+    HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
     narrow_windows(*where, plan);

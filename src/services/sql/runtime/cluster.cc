@@ -101,7 +101,7 @@ SqlResult<ClientsPtr> ClientCache::of(const services::User& user) {
           std::ranges::min_element(entries_, {}, [](const auto& entry) { return entry.second.last_use; });
       evicted = entries_.extract(oldest).mapped().clients;
     }
-    HW_SQL_ASSIGN(ClientsPtr clients, Clients::open(user.client_config(config_)));
+    HW_ASSIGN(ClientsPtr clients, Clients::open(user.client_config(config_)));
     entries_[user.id()].clients = std::move(clients);
   }
   Entry& entry = entries_[user.id()];

@@ -131,8 +131,8 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
       writer_ = std::move(*fenced);
       is_in_doubt = false;
     }
-    HW_SQL_TRY(healthy());
-    HW_SQL_ASSIGN(const Submission submission, prepare(state()->engine));
+    HW_TRY(healthy());
+    HW_ASSIGN(const Submission submission, prepare(state()->engine));
     const services::LogRecord record{submission.id, encode(submission, request)};
     if (record.value->size() > max_command_bytes) return invalid("The statement and its columns exceed 8 MiB.");
     const auto written = writer_->write({&record, 1});

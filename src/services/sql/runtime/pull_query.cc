@@ -35,11 +35,11 @@ class PullRun {
     if (!running || !running->table) return unavailable(fmt::format("Query {} is not running.", query_.source.id));
     running_ = running;
     view_ = *running->table;
-    HW_SQL_ASSIGN(locations_, checked(running_->application.locate_all(view_.store)));
+    HW_ASSIGN(locations_, checked(running_->application.locate_all(view_.store)));
     keys_.clear();
     if (!plan_.keys || !view_.locates_keys) return {};
     for (const Row& key : *plan_.keys) {
-      HW_SQL_ASSIGN(const streams::Location location, checked(running_->application.locate(view_.store, &key)));
+      HW_ASSIGN(const streams::Location location, checked(running_->application.locate(view_.store, &key)));
       keys_[location.partition].push_back(key);
     }
     return {};
@@ -121,7 +121,7 @@ class PullRun {
       std::memcpy(&size, rest.data(), sizeof(size));
       if (rest.size() - sizeof(size) < size) break;
       if (size == 0) continue;
-      HW_SQL_TRY(checked(decode_internal(rest.substr(sizeof(size), size), plan_.columns.size(), row_)));
+      HW_TRY(checked(decode_internal(rest.substr(sizeof(size), size), plan_.columns.size(), row_)));
       emit();
     }
     buffer.erase(0, buffer.size() - rest.size());
@@ -165,7 +165,7 @@ class PullRun {
       SqlResult<void> read = read_partition(partition);
       for (const std::string& server : locations_.at(static_cast<std::size_t>(partition)).standbys)
         if (!read) read = forward(forwarding, server, {partition});
-      HW_SQL_TRY(read);
+      HW_TRY(read);
     }
     return {};
   }
@@ -211,8 +211,8 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
 SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQueries& queries,
                                      const PartitionSet& partitions, RowSink& sink) {
   PullRun run(query, sink);
-  HW_SQL_TRY(run.attach(queries));
-  for (const std::int32_t partition : partitions) HW_SQL_TRY(run.read_partition(partition));
+  HW_TRY(run.attach(queries));
+  for (const std::int32_t partition : partitions) HW_TRY(run.read_partition(partition));
   return {};
 }
 

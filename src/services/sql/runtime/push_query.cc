@@ -89,18 +89,18 @@ SqlResult<void> run_push_query(const Plan& plan, TopicReader& reader, const Exec
                                StateBudget& budget, RowSink& sink) {
   bool continues = true;
   const auto consume = [&](const PushedRow& row) { continues = continues && sink.add(row); };
-  HW_SQL_ASSIGN(const Topology topology, push_topology(plan, consume, context));
+  HW_ASSIGN(const Topology topology, push_topology(plan, consume, context));
   auto driver = streams::TestDriver::open(topology.graph, topology.on_error);
   if (!driver) return invalid(driver.error().text);
   StateShare share(budget);
   streams::Result<void> processed;
   while (continues && sink.tick() && !reader.is_complete()) {
-    HW_SQL_TRY(reader.read([&](const kafka::Received& record) {
+    HW_TRY(reader.read([&](const kafka::Received& record) {
       processed = driver->pipe_received(record);
       return processed && continues;
     }));
     if (!processed) return cluster_error("The query failed", processed.error());
-    HW_SQL_TRY(share.update(driver->trim_state()));
+    HW_TRY(share.update(driver->trim_state()));
   }
   return {};
 }

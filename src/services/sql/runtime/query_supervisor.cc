@@ -89,7 +89,7 @@ kafka::Config QuerySupervisor::config_of(const PersistentQuery& query) const {
 }
 
 SqlResult<RunningQueryPtr> QuerySupervisor::start(const PersistentQuery& query) {
-  HW_SQL_ASSIGN(Topology topology, persistent_topology(*query.plan, *query.target, context_));
+  HW_ASSIGN(Topology topology, persistent_topology(*query.plan, *query.target, context_));
   streams::ApplicationOptions options = options_;
   options.on_error = topology.on_error;
   options.starts_paused = query.paused;

@@ -23,27 +23,27 @@ SqlResult<void> checked(const kafka::Result<T>& result) {
 }  // namespace
 
 SqlResult<TopicReader> TopicReader::open(Clients& clients, const std::vector<Input>& inputs, Mode mode) {
-  HW_SQL_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
+  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
   TopicReader reader(std::move(consumer), mode);
   std::map<std::string, kafka::Partitions> by_topic;
   kafka::Partitions all;
   for (const Input& input : inputs) {
-    HW_SQL_ASSIGN(by_topic[input.topic], clients.partitions_of(input.topic));
+    HW_ASSIGN(by_topic[input.topic], clients.partitions_of(input.topic));
     all.insert(by_topic[input.topic].begin(), by_topic[input.topic].end());
   }
-  HW_SQL_TRY(checked(reader.consumer_.assign(all)));
+  HW_TRY(checked(reader.consumer_.assign(all)));
   for (const Input& input : inputs)
-    if (const auto first_use = by_topic.extract(input.topic)) HW_SQL_TRY(reader.add_input(input, first_use.mapped()));
+    if (const auto first_use = by_topic.extract(input.topic)) HW_TRY(reader.add_input(input, first_use.mapped()));
   return reader;
 }
 
 SqlResult<void> TopicReader::add_input(const Input& input, const kafka::Partitions& partitions) {
   auto ends = consumer_.offsets_for(partitions, kafka::latest);
-  HW_SQL_TRY(checked(ends));
+  HW_TRY(checked(ends));
   auto starts = input.from_beginning ? consumer_.offsets_for(partitions, kafka::earliest) : ends;
-  HW_SQL_TRY(checked(starts));
+  HW_TRY(checked(starts));
   for (const kafka::Partition& partition : partitions) {
-    HW_SQL_TRY(checked(consumer_.seek(partition, (*starts)[partition])));
+    HW_TRY(checked(consumer_.seek(partition, (*starts)[partition])));
     indexes_[partition] = queues_.size();
     queues_.push_back({partition, input.timestamp, {}, (*starts)[partition], (*ends)[partition]});
     classify(queues_.size() - 1);
@@ -71,10 +71,10 @@ SqlResult<void> TopicReader::fetch() {
     const bool pauses =
         queue.bytes > (queue.is_paused ? limit / 2 : limit) || (mode_ == Mode::bounded && queue.fetched >= queue.end);
     if (std::exchange(queue.is_paused, pauses) != pauses)
-      HW_SQL_TRY(checked(pauses ? consumer_.pause({queue.partition}) : consumer_.resume({queue.partition})));
+      HW_TRY(checked(pauses ? consumer_.pause({queue.partition}) : consumer_.resume({queue.partition})));
   }
   auto polled = consumer_.poll(kafka::Milliseconds(behind_.empty() ? (fronts_.empty() ? 100 : 0) : 20));
-  HW_SQL_TRY(checked(polled));
+  HW_TRY(checked(polled));
   const auto records = std::make_shared<const kafka::Records>(std::move(*polled));
   std::size_t index = 0;
   for (const kafka::Received& record : *records) {
@@ -97,7 +97,7 @@ SqlResult<void> TopicReader::fetch() {
 SqlResult<void> TopicReader::refresh_ends() {
   auto ends = consumer_.offsets_for(consumer_.assignment(), kafka::latest);
   if (!ends && ends.error().kind != kafka::Error::Kind::refused) return {};  // the next read tries again
-  HW_SQL_TRY(checked(ends));
+  HW_TRY(checked(ends));
   for (std::size_t index = 0; index < queues_.size(); ++index) {
     Queue& queue = queues_[index];
     queue.end = std::max((*ends)[queue.partition], queue.fetched);
@@ -107,7 +107,7 @@ SqlResult<void> TopicReader::refresh_ends() {
 }
 
 SqlResult<void> TopicReader::read(const std::function<bool(const kafka::Received&)>& visit) {
-  HW_SQL_TRY(fetch());
+  HW_TRY(fetch());
   while (behind_.empty() && !fronts_.empty()) {
     const std::size_t index = fronts_.begin()->second;
     Queue& queue = queues_[index];

@@ -16,7 +16,7 @@ SqlResult<void> wait_for(const Session& session, const Statement& statement,
   const std::int64_t timeout = statement.timeout.value_or(default_timeout_ms);
   if (timeout > max_timeout_ms) return invalid("TIMEOUT may be at most one hour.", statement.position);
   for (const Deadline deadline{kafka::Milliseconds(timeout)};;) {
-    HW_SQL_ASSIGN(const std::string problem, check());
+    HW_ASSIGN(const std::string problem, check());
     if (problem.empty()) return {};
     if (deadline.has_passed() || session.exchange->wait_closed(Duration::from_ms(100))) return invalid(problem);
   }
@@ -52,8 +52,8 @@ SqlResult<Json> assert_topic(Session& session, const Statement& statement) {
     wanted[name] = *number;
   }
   ClusterEnvironment environment(session.clients->admin(), nullptr);
-  HW_SQL_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {
-    HW_SQL_ASSIGN(const std::optional<TopicSettings> topic, environment.describe_topic(statement.name));
+  HW_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {
+    HW_ASSIGN(const std::optional<TopicSettings> topic, environment.describe_topic(statement.name));
     for (const auto& [name, number] : wanted) {
       if (!topic) break;
       const std::int32_t actual = name == "PARTITIONS" ? topic->partitions : topic->replicas;
@@ -68,8 +68,8 @@ SqlResult<Json> assert_schema(Session& session, const Statement& statement) {
   const RegistryPtr& registry = session.registry;
   if (!registry) return invalid("ASSERT SCHEMA needs ksql.schema.registry.url in the server's file.");
   if (statement.schema_id > INT32_MAX) return invalid("The schema id is too large.", statement.position);
-  HW_SQL_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {
-    HW_SQL_ASSIGN(const bool exists, schema_exists(*registry, statement));
+  HW_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {
+    HW_ASSIGN(const bool exists, schema_exists(*registry, statement));
     return existence_problem(statement, "The schema", exists);
   }));
   return entity("assert_schema", statement,

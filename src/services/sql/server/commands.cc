@@ -33,23 +33,23 @@ OpenQueryPtr push_query_of(const Session& session, const Statement& statement) {
 // Readers of the same topic must not end each other's queries.
 SqlResult<void> check_may_close(const Session& session, const OpenQuery& push) {
   if (push.owner == session.user->id()) return {};
-  HW_SQL_TRY(session.require_command_permission());
-  HW_SQL_TRY(session.rights().to_describe(push.query));
-  for (const std::string& topic : push.query.topics()) HW_SQL_TRY(require(*session.user, Operation::write, topic));
+  HW_TRY(session.require_command_permission());
+  HW_TRY(session.rights().to_describe(push.query));
+  for (const std::string& topic : push.query.topics()) HW_TRY(require(*session.user, Operation::write, topic));
   return {};
 }
 
 // ALL covers the queries that the user may control. Unless these are all, each needs a command of its own.
 SqlResult<std::vector<Statement>> narrow_all(const Session& session, const Statement& statement, const Engine& engine) {
-  HW_SQL_TRY(session.require_command_permission());
+  HW_TRY(session.require_command_permission());
   const Rights rights(*session.user, engine);
-  HW_SQL_ASSIGN(const bool controls_all, is_granted(rights.to_change(statement)));
+  HW_ASSIGN(const bool controls_all, is_granted(rights.to_change(statement)));
   if (controls_all) return std::vector{statement};
   const char* verb = statement.kind == Kind::pause ? "PAUSE" : "RESUME";
   if (statement.kind == Kind::terminate) verb = "TERMINATE";
   std::vector<Statement> parts;
   for (const auto& [id, query] : engine.queries()) {
-    HW_SQL_ASSIGN(const bool controls, is_granted(rights.to_control(query, statement.kind)));
+    HW_ASSIGN(const bool controls, is_granted(rights.to_control(query, statement.kind)));
     if (controls && query.kind != PersistentQuery::Kind::source_table)
       parts.push_back({.kind = statement.kind, .text = fmt::format("{} `{}`;", verb, id), .name = id});
   }
@@ -58,8 +58,8 @@ SqlResult<std::vector<Statement>> narrow_all(const Session& session, const State
 
 SqlResult<void> check_permissions(const Session& session, const Command& command, const Applied& applied,
                                   const Engine& engine) {
-  if (command.source) HW_SQL_TRY(require(*session.user, Operation::describe, command.source->topic));
-  if (applied.topic_to_delete) HW_SQL_TRY(require(*session.user, Operation::remove, applied.topic_to_delete->topic));
+  if (command.source) HW_TRY(require(*session.user, Operation::describe, command.source->topic));
+  if (applied.topic_to_delete) HW_TRY(require(*session.user, Operation::remove, applied.topic_to_delete->topic));
   if (command.query_id.empty()) return {};
   return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id));
 }
@@ -69,11 +69,11 @@ SqlResult<kafka::Offsets> start_offsets(Clients& clients, const PersistentQuery&
   kafka::Partitions partitions;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     if (query.kind == PersistentQuery::Kind::source_table || reads_from_beginning(*source, query.properties)) continue;
-    HW_SQL_ASSIGN(kafka::Partitions found, clients.partitions_of(source->topic));
+    HW_ASSIGN(kafka::Partitions found, clients.partitions_of(source->topic));
     partitions.merge(found);
   }
   if (partitions.empty()) return {};
-  HW_SQL_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
+  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
   auto ends = consumer.offsets_for(partitions, kafka::latest);
   if (!ends) return cluster_error("Cannot find the end of the query's input", ends.error());
   std::erase_if(*ends, [](const auto& entry) { return entry.second == 0; });
@@ -91,21 +91,21 @@ Json status_entity(const Statement& statement, const Applied& applied, const std
 SqlResult<Applied> validate_one(const Session& session, const Statement& statement, Engine& engine,
                                 ClusterEnvironment& environment) {
   if (const OpenQueryPtr push = push_query_of(session, statement)) {
-    HW_SQL_TRY(check_may_close(session, *push));
+    HW_TRY(check_may_close(session, *push));
     return Applied{.message = "Query terminated.", .changed = false};
   }
-  HW_SQL_TRY(session.require_command_permission());
+  HW_TRY(session.require_command_permission());
   const Rights rights(*session.user, engine);
-  HW_SQL_TRY(rights.check_names(statement));
-  HW_SQL_TRY(rights.to_change(statement));
+  HW_TRY(rights.check_names(statement));
+  HW_TRY(rights.to_change(statement));
   if (statement.kind == Kind::alter_system) {
-    HW_SQL_TRY(require(*session.user, Operation::alter_configs, session.backend.settings.command_topic()));
-    HW_SQL_ASSIGN(const PropertyRule* rule, find_property(statement.name));
-    HW_SQL_TRY(rule->check(statement.value));
+    HW_TRY(require(*session.user, Operation::alter_configs, session.backend.settings.command_topic()));
+    HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
+    HW_TRY(rule->check(statement.value));
   }
-  HW_SQL_ASSIGN(const Command command, engine.prepare(statement, session.properties(), environment, Effects::skip));
-  HW_SQL_ASSIGN(Applied applied, engine.apply(command));
-  HW_SQL_TRY(check_permissions(session, command, applied, engine));
+  HW_ASSIGN(const Command command, engine.prepare(statement, session.properties(), environment, Effects::skip));
+  HW_ASSIGN(Applied applied, engine.apply(command));
+  HW_TRY(check_permissions(session, command, applied, engine));
   return applied;
 }
 
@@ -113,7 +113,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
   ClusterEnvironment environment(session.clients->admin(), session.registry);
   Engine copy = session.engine();
-  HW_SQL_ASSIGN(const Applied expected, validate_one(session, statement, copy, environment));
+  HW_ASSIGN(const Applied expected, validate_one(session, statement, copy, environment));
   if (const OpenQueryPtr push = push_query_of(session, statement)) push->close();
   if (!expected.changed) {
     if (statement.kind == Kind::create_source || statement.kind == Kind::create_as_select)
@@ -122,20 +122,20 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   }
   const auto prepare = [&](const Engine& engine) -> SqlResult<Submission> {
     copy = engine;
-    HW_SQL_TRY(validate_one(session, statement, copy, environment));
+    HW_TRY(validate_one(session, statement, copy, environment));
     Submission submission{command_id(statement)};
-    HW_SQL_ASSIGN(submission.command, engine.prepare(statement, session.properties(), environment));
+    HW_ASSIGN(submission.command, engine.prepare(statement, session.properties(), environment));
     if (!session.user->is_anonymous()) submission.command.user = session.user->principal();
     if (const std::string& id = submission.command.query_id; !id.empty() && !engine.queries().contains(id)) {
-      HW_SQL_ASSIGN(submission.start_offsets, start_offsets(*session.clients, copy.queries().at(id)));
+      HW_ASSIGN(submission.start_offsets, start_offsets(*session.clients, copy.queries().at(id)));
     }
     return submission;
   };
-  HW_SQL_ASSIGN(const CommandOutcome outcome, backend.commands.submit(prepare));
-  HW_SQL_ASSIGN(const Applied applied, SqlResult<Applied>(outcome.applied));
+  HW_ASSIGN(const CommandOutcome outcome, backend.commands.submit(prepare));
+  HW_ASSIGN(const Applied applied, SqlResult<Applied>(outcome.applied));
   session.state = backend.commands.state();
   backend.queries.settle();
-  if (applied.topic_to_delete) HW_SQL_TRY(environment.delete_topic(*applied.topic_to_delete));
+  if (applied.topic_to_delete) HW_TRY(environment.delete_topic(*applied.topic_to_delete));
   return status_entity(statement, applied, outcome.query_id, outcome.sequence);
 }
 
@@ -147,14 +147,14 @@ SqlResult<Applied> result_of_all(const Statement& statement) { return Engine().a
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
                                     ClusterEnvironment& environment) {
   if (!statement.all) return validate_one(session, statement, engine, environment);
-  HW_SQL_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, engine));
-  for (const Statement& part : parts) HW_SQL_TRY(validate_one(session, part, engine, environment));
+  HW_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, engine));
+  for (const Statement& part : parts) HW_TRY(validate_one(session, part, engine, environment));
   return result_of_all(statement);
 }
 
 SqlResult<Json> run_command(Session& session, const Statement& statement) {
   if (!statement.all) return run_one(session, statement);
-  HW_SQL_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, session.engine()));
+  HW_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, session.engine()));
   for (const Statement& part : parts) {
     const SqlResult<Json> result = run_one(session, part);
     // Another request may have terminated the query meanwhile.
@@ -162,11 +162,11 @@ SqlResult<Json> run_command(Session& session, const Statement& statement) {
   }
   if (statement.kind == Kind::terminate) {
     for (const OpenQueryPtr& push : session.backend.open_queries.push_queries()) {
-      HW_SQL_ASSIGN(const bool may_close, is_granted(check_may_close(session, *push)));
+      HW_ASSIGN(const bool may_close, is_granted(check_may_close(session, *push)));
       if (may_close) push->close();
     }
   }
-  HW_SQL_ASSIGN(const Applied applied, result_of_all(statement));
+  HW_ASSIGN(const Applied applied, result_of_all(statement));
   return status_entity(statement, applied, "", session.state->sequence);
 }
 

@@ -28,7 +28,7 @@ SqlResult<Json> result_of(const http::Response& response) {
 }
 
 SqlResult<Json> call(const Session& session, const char* method, const std::string& path, const Json& body = {}) {
-  HW_SQL_ASSIGN(const http::Response response, send(session, method, path, body));
+  HW_ASSIGN(const http::Response response, send(session, method, path, body));
   return result_of(response);
 }
 
@@ -52,7 +52,7 @@ Statement without_properties(const Statement& statement) {
 
 SqlResult<Json> create_connector(Session& session, const Statement& statement) {
   if (statement.conditional) {
-    HW_SQL_ASSIGN(const http::Response found, send(session, "GET", path_of(statement)));
+    HW_ASSIGN(const http::Response found, send(session, "GET", path_of(statement)));
     if (found.ok()) {
       return entity("warning_entity", without_properties(statement),
                     {{"message", fmt::format("Connector {} already exists", statement.name)}});
@@ -61,23 +61,23 @@ SqlResult<Json> create_connector(Session& session, const Statement& statement) {
   Json config = Json::object();
   for (const WithProperty& property : statement.properties) config.add(property.name, property.value->text);
   config.set("name", statement.name);
-  HW_SQL_ASSIGN(Json info,
-                call(session, "POST", "/connectors", Json::object({{"name", statement.name}, {"config", config}})));
+  HW_ASSIGN(Json info,
+            call(session, "POST", "/connectors", Json::object({{"name", statement.name}, {"config", config}})));
   return list_entity("connector_info", without_properties(statement), "info", std::move(info));
 }
 
 SqlResult<Json> drop_connector(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const http::Response response, send(session, "DELETE", path_of(statement)));
+  HW_ASSIGN(const http::Response response, send(session, "DELETE", path_of(statement)));
   if (response.status == 404 && statement.conditional)
     return entity("warning_entity", statement,
                   {{"message", fmt::format("Connector '{}' does not exist.", statement.name)}});
-  HW_SQL_TRY(result_of(response));
+  HW_TRY(result_of(response));
   return entity("drop_connector", statement, {{"connectorName", statement.name}});
 }
 
 SqlResult<Json> describe_connector(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const Json status, call(session, "GET", path_of(statement) + "/status"));
-  HW_SQL_ASSIGN(const Json info, call(session, "GET", path_of(statement)));
+  HW_ASSIGN(const Json status, call(session, "GET", path_of(statement) + "/status"));
+  HW_ASSIGN(const Json info, call(session, "GET", path_of(statement)));
   const Json topics = call(session, "GET", path_of(statement) + "/topics").value_or(Json())[statement.name]["topics"];
   return entity("connector_description", statement,
                 {{"connectorClass", info["config"]["connector.class"]},
@@ -87,7 +87,7 @@ SqlResult<Json> describe_connector(Session& session, const Statement& statement)
 }
 
 SqlResult<Json> show_connectors(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const Json all, call(session, "GET", "/connectors?expand=status&expand=info"));
+  HW_ASSIGN(const Json all, call(session, "GET", "/connectors?expand=status&expand=info"));
   Json list = Json::array();
   for (const auto& [name, connector] : all.members()) {
     const std::string& type = connector["status"]["type"].text();
@@ -101,7 +101,7 @@ SqlResult<Json> show_connectors(Session& session, const Statement& statement) {
 }
 
 SqlResult<Json> show_plugins(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const Json all, call(session, "GET", "/connector-plugins"));
+  HW_ASSIGN(const Json all, call(session, "GET", "/connector-plugins"));
   Json list = Json::array();
   for (const Json& plugin : all.items())
     list.push(Json::object({{"className", plugin["class"]}, {"type", plugin["type"]}, {"version", plugin["version"]}}));

@@ -73,8 +73,8 @@ Json tasks_json(const streams::Status& status) {
 }
 
 SqlResult<std::string> topology_text(const PersistentQuery& query, const RegistryPtr& registry) {
-  HW_SQL_ASSIGN(const Topology topology, query.target ? persistent_topology(*query.plan, *query.target, {registry})
-                                                      : push_topology(*query.plan, {}, {registry}));
+  HW_ASSIGN(const Topology topology, query.target ? persistent_topology(*query.plan, *query.target, {registry})
+                                                  : push_topology(*query.plan, {}, {registry}));
   const auto description = topology.graph.describe();
   if (!description) return invalid(description.error().text);
   return description->text();
@@ -84,7 +84,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   const ServerSettings& settings = session.backend.settings;
   const QueryReport report = report_of(session, query);
   const bool is_running = !query.id.empty();
-  HW_SQL_ASSIGN(const std::string topology, topology_text(query, session.registry));
+  HW_ASSIGN(const std::string topology, topology_text(query, session.registry));
   Json json = Json::object({{"id", query.id},
                             {"statementText", query.statement},
                             {"windowType", window_json(query.plan->window)},
@@ -208,9 +208,9 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
   for (const OpenQueryPtr& push : session.backend.open_queries.push_queries()) queries.push_back(push->query);
   Json list = Json::array();
   for (const PersistentQuery& query : queries) {
-    HW_SQL_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
+    HW_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
     if (!is_visible) continue;
-    HW_SQL_ASSIGN(Json item, statement.extended ? query_description(session, query) : query_summary(session, query));
+    HW_ASSIGN(Json item, statement.extended ? query_description(session, query) : query_summary(session, query));
     list.push(std::move(item));
   }
   if (statement.extended) return list_entity("query_descriptions", statement, "queryDescriptions", std::move(list));
@@ -218,13 +218,13 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
 }
 
 SqlResult<Json> describe_source(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
+  HW_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
   return list_entity("sourceDescription", statement, "sourceDescription",
                      source_description(session, *source, statement.extended));
 }
 
 SqlResult<Json> describe_sources(Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
+  HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
   Json list = Json::array();
   for (const SourcePtr& source : sources)
     if (source->kind == statement.source_kind) list.push(source_description(session, *source, statement.extended));
@@ -235,19 +235,18 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
   PersistentQuery query;
   const OpenQueryPtr push = session.backend.open_queries.find(statement.name);
   const bool is_push = push && push->query.plan;
-  if (!is_push) HW_SQL_TRY(session.rights().check_names(statement));
+  if (!is_push) HW_TRY(session.rights().check_names(statement));
   if (is_push) {
     query = push->query;
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {
     query.statement = statement.inner->text;
-    HW_SQL_ASSIGN(query.plan,
-                  plan_push_query(*statement.inner->query, session.engine().catalog(), session.properties()));
+    HW_ASSIGN(query.plan, plan_push_query(*statement.inner->query, session.engine().catalog(), session.properties()));
   } else {
     ClusterEnvironment environment(session.clients->admin(), session.registry);
-    HW_SQL_ASSIGN(query, session.engine().explain(statement, session.properties(), environment));
+    HW_ASSIGN(query, session.engine().explain(statement, session.properties(), environment));
   }
-  HW_SQL_TRY(session.rights().to_describe(query));
-  HW_SQL_ASSIGN(Json description, query_description(session, query));
+  HW_TRY(session.rights().to_describe(query));
+  HW_ASSIGN(Json description, query_description(session, query));
   return list_entity("queryDescription", statement, "queryDescription", std::move(description));
 }
 

@@ -21,7 +21,7 @@ class BodyReader {
   // Returns null at the end of the body.
   SqlResult<Json> next() {
     for (;;) {
-      HW_SQL_ASSIGN(const std::optional<std::string> object, splitter_.next(rest_));
+      HW_ASSIGN(const std::optional<std::string> object, splitter_.next(rest_));
       if (object) return parse_body(*object);
       buffer_.clear();
       const http::ReadStatus status = exchange_.read(buffer_, Duration::from_seconds(60));
@@ -85,18 +85,18 @@ class Acknowledgements {
 class RowWriter {
  public:
   static SqlResult<RowWriter> open(Backend& backend, const http::ExchangePtr& exchange, BodyReader& body) {
-    HW_SQL_ASSIGN(const Json arguments, body.next());
+    HW_ASSIGN(const Json arguments, body.next());
     if (!arguments["target"].is_string()) return invalid(R"(The request must begin with {"target": "NAME"}.)");
-    HW_SQL_ASSIGN(Session session, Session::open(backend, exchange, arguments));
-    HW_SQL_TRY(session.refresh());
+    HW_ASSIGN(Session session, Session::open(backend, exchange, arguments));
+    HW_TRY(session.refresh());
     const std::string& written = arguments["target"].text();
     const bool is_quoted =
         written.size() > 2 && (written[0] == '`' || written[0] == '"') && written.back() == written[0];
     const std::string name = is_quoted ? written.substr(1, written.size() - 2) : upper_case(written);
-    HW_SQL_ASSIGN(const SourcePtr target, session.rights().require_source(name, {}));
-    HW_SQL_TRY(check_may_insert(session, target->topic));
-    HW_SQL_ASSIGN(RowInserter inserter, RowInserter::open(target, session.registry));
-    HW_SQL_ASSIGN(ProducerPtr producer, session.clients->producer_for(target->topic));
+    HW_ASSIGN(const SourcePtr target, session.rights().require_source(name, {}));
+    HW_TRY(check_may_insert(session, target->topic));
+    HW_ASSIGN(RowInserter inserter, RowInserter::open(target, session.registry));
+    HW_ASSIGN(ProducerPtr producer, session.clients->producer_for(target->topic));
     return RowWriter(std::move(producer), target, std::move(inserter));
   }
 
@@ -111,7 +111,7 @@ class RowWriter {
       if (column.role != ColumnRole::key && column.role != ColumnRole::value && !row[i].is_null())
         return invalid("Column " + quote_identifier(column.name) + " is read-only.");
     }
-    HW_SQL_ASSIGN(const InsertedRecord record, inserter_.encode(row));
+    HW_ASSIGN(const InsertedRecord record, inserter_.encode(row));
     const auto sent = producer_->send(as_record(record), std::move(done));
     if (!sent) return cluster_error("Cannot insert the row", sent.error());
     return {};

@@ -55,7 +55,7 @@ Json describe_overload(std::string_view signature) {
 
 SqlResult<Json> show_sources(Session& session, const Statement& statement) {
   if (statement.extended) return describe_sources(session, statement);
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
+  HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
   Json list = Json::array();
   for (const SourcePtr& source : sources) {
     if (source->kind != statement.source_kind) continue;
@@ -77,7 +77,7 @@ SqlResult<Json> show_topics(Session& session, const Statement& statement) {
   std::ranges::sort(*names);
   std::map<std::string, TopicUse> uses;
   if (statement.extended) {
-    HW_SQL_ASSIGN(uses, find_consumers(admin));
+    HW_ASSIGN(uses, find_consumers(admin));
   }
   Json list = Json::array();
   for (const std::string& name : *names) {
@@ -104,7 +104,7 @@ SqlResult<Json> show_functions(Session&, const Statement& statement) {
 }
 
 SqlResult<Json> describe_function(Session&, const Statement& statement) {
-  HW_SQL_ASSIGN(const FunctionEntry* entry, find_function(statement.name, statement.position));
+  HW_ASSIGN(const FunctionEntry* entry, find_function(statement.name, statement.position));
   Json overloads = Json::array();
   for (const Overload& overload : entry->overloads) overloads.push(describe_overload(overload.signature));
   return entity("describe_function", statement,

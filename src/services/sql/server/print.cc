@@ -83,7 +83,7 @@ std::string row_time(std::int64_t timestamp) {
 }
 
 SqlResult<void> check_topic(const Session& session, const Statement& statement) {
-  HW_SQL_TRY(require(*session.user, api::AclOperation::read, statement.name));
+  HW_TRY(require(*session.user, api::AclOperation::read, statement.name));
   kafka::Admin& admin = session.clients->admin();
   if (const auto facts = admin.describe_topic(statement.name); facts || !is_unknown_topic(facts.error())) return {};
   const std::vector<std::string> topics = admin.list_topics().value_or(std::vector<std::string>());
@@ -97,10 +97,10 @@ SqlResult<void> check_topic(const Session& session, const Statement& statement) 
 SqlResult<void> print_topic(const Session& session, const Statement& statement, ResultWriter& writer) {
   const std::int64_t interval = statement.interval.value_or(1);
   if (interval < 1) return invalid("INTERVAL must be at least 1.", statement.position);
-  HW_SQL_TRY(check_topic(session, statement));
-  HW_SQL_ASSIGN(TopicReader reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
-                                                      TopicReader::Mode::follow));
-  HW_SQL_TRY(writer.start({}, ResultWriter::Delivery::streamed));
+  HW_TRY(check_topic(session, statement));
+  HW_ASSIGN(TopicReader reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
+                                                  TopicReader::Mode::follow));
+  HW_TRY(writer.start({}, ResultWriter::Delivery::streamed));
   PartPrinter keys("Key", session.registry);
   PartPrinter values("Value", session.registry);
   std::int64_t count = 0;
@@ -111,7 +111,7 @@ SqlResult<void> print_topic(const Session& session, const Statement& statement, 
     return writer.add_line(fmt::format("rowtime: {}, key: {}, value: {}, partition: {}", row_time(record.timestamp),
                                        key, value, record.partition));
   };
-  while (writer.tick()) HW_SQL_TRY(reader.read(print));
+  while (writer.tick()) HW_TRY(reader.read(print));
   return {};
 }
 

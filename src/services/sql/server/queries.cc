@@ -70,14 +70,13 @@ class QueryRequest {
     if (statement_.kind != StatementKind::select) return invalid("Send this statement to /ksql.", statement_.position);
     const Query& query = *statement_.query;
     const auto is_known = [&](const Relation& from) { return session_.engine().catalog().sources.contains(from.name); };
-    if (!is_known(query.from) || !std::ranges::all_of(query.joins, is_known, &Join::right))
-      HW_SQL_TRY(session_.refresh());
-    HW_SQL_TRY(session_.rights().check_names(statement_));
-    HW_SQL_ASSIGN(const SourcePtr source, catalog().require_source(query.from.name, query.from.position));
-    HW_SQL_TRY(require(*session_.user, Operation::read, source->topic));
+    if (!is_known(query.from) || !std::ranges::all_of(query.joins, is_known, &Join::right)) HW_TRY(session_.refresh());
+    HW_TRY(session_.rights().check_names(statement_));
+    HW_ASSIGN(const SourcePtr source, catalog().require_source(query.from.name, query.from.position));
+    HW_TRY(require(*session_.user, Operation::read, source->topic));
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
-    if (open_->is_pull) HW_SQL_TRY(check_pull(*source));
+    if (open_->is_pull) HW_TRY(check_pull(*source));
     if (open_->is_pull && source->kind == SourceKind::table) return pull(*source);
     if (is_forwarded()) return invalid("Only pull queries on tables are forwarded.");
     return push();
@@ -120,16 +119,16 @@ class QueryRequest {
   }
 
   SqlResult<void> push() {
-    HW_SQL_ASSIGN(const PlanPtr plan, plan_push_query(*statement_.query, catalog(), properties_));
-    HW_SQL_TRY(session_.rights().to_read(*plan));
+    HW_ASSIGN(const PlanPtr plan, plan_push_query(*statement_.query, catalog(), properties_));
+    HW_TRY(session_.rights().to_read(*plan));
     if (!open_->is_pull) open_->query.plan = plan;
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<void> {
       const RegistryPtr& registry = session_.registry;
-      HW_SQL_ASSIGN(TopicReader reader, open_sources(*plan, properties_, *session_.clients, registry));
+      HW_ASSIGN(TopicReader reader, open_sources(*plan, properties_, *session_.clients, registry));
       Columns columns = plan->columns;
       for (Column& column : columns) column.role = ColumnRole::value;
-      HW_SQL_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, key_column_header(*plan)));
+      HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, key_column_header(*plan)));
       const ExecutionContext context{registry, backend_.processing_log.for_query(open_->query.id)};
       return run_push_query(*plan, reader, context, backend_.push_state, writer);
     });
@@ -138,7 +137,7 @@ class QueryRequest {
   SqlResult<void> pull(const Source& table) {
     const ScanPolicy policy{is_enabled(properties_, "ksql.query.pull.table.scan.enabled"),
                             is_enabled(properties_, "ksql.query.pull.range.scan.enabled")};
-    HW_SQL_ASSIGN(const PullPlan plan, plan_pull_query(*statement_.query, catalog(), policy));
+    HW_ASSIGN(const PullPlan plan, plan_pull_query(*statement_.query, catalog(), policy));
     const PersistentQuery* source = session_.engine().query_of(table.name);
     if (source == nullptr) {
       return invalid(
@@ -150,7 +149,7 @@ class QueryRequest {
     return respond("PULL", statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<void> {
       const PullQuery query{plan, *source, is_enabled(properties_, "ksql.query.pull.enable.standby.reads"),
                             backend_.processing_log.for_query(open_->query.id)};
-      HW_SQL_TRY(writer.start(plan.columns, ResultWriter::Delivery::buffered));
+      HW_TRY(writer.start(plan.columns, ResultWriter::Delivery::buffered));
       if (is_forwarded()) return pull_locally(query, writer);
       const Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
       return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, writer);

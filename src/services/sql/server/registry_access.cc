@@ -61,23 +61,23 @@ class UserRegistry final : public serde::Registry {
       : inner_(std::move(inner)), subjects_(std::move(subjects)), user_(std::move(user)) {}
 
   serde::Result<RegisteredSchema> by_id(std::int32_t id, std::string_view subject) override {
-    HW_SQL_TRY(require_schema(fmt::format("{}{}{}", id, subject.empty() ? "" : " in ", subject),
-                              [&] { return subjects_->index().subjects_of_id(id, subject); }));
+    HW_TRY(require_schema(fmt::format("{}{}{}", id, subject.empty() ? "" : " in ", subject),
+                          [&] { return subjects_->index().subjects_of_id(id, subject); }));
     return inner_->by_id(id, subject);
   }
 
   serde::Result<RegisteredSchema> by_guid(std::string_view guid) override {
-    HW_SQL_TRY(require_schema(std::string(guid), [&] { return subjects_->index().subjects_of_guid(guid); }));
+    HW_TRY(require_schema(std::string(guid), [&] { return subjects_->index().subjects_of_guid(guid); }));
     return inner_->by_guid(guid);
   }
 
   serde::Result<RegisteredSchema> by_version(std::string_view subject, int version) override {
-    HW_SQL_TRY(require_subject(api::AclOperation::describe, subject));
+    HW_TRY(require_subject(api::AclOperation::describe, subject));
     return inner_->by_version(subject, version);
   }
 
   serde::Result<RegisteredSchema> lookup(std::string_view subject, const SchemaText& schema) override {
-    HW_SQL_TRY(require_subject(api::AclOperation::describe, subject));
+    HW_TRY(require_subject(api::AclOperation::describe, subject));
     return inner_->lookup(subject, schema);
   }
 
@@ -92,17 +92,17 @@ class UserRegistry final : public serde::Registry {
 
   serde::Result<std::vector<std::string>> incompatibilities(std::string_view subject,
                                                             const SchemaText& schema) override {
-    HW_SQL_TRY(require_subject(api::AclOperation::describe, subject));
+    HW_TRY(require_subject(api::AclOperation::describe, subject));
     return inner_->incompatibilities(subject, schema);
   }
 
   serde::Result<std::vector<std::string>> subjects() override {
-    HW_SQL_ASSIGN(const auto all, inner_->subjects());
+    HW_ASSIGN(const auto all, inner_->subjects());
     return readable(all);
   }
 
   serde::Result<void> remove_subject(std::string_view subject) override {
-    HW_SQL_TRY(require_subject(api::AclOperation::remove, subject));
+    HW_TRY(require_subject(api::AclOperation::remove, subject));
     return inner_->remove_subject(subject);
   }
 
@@ -110,12 +110,12 @@ class UserRegistry final : public serde::Registry {
   using Subjects = serde::Result<std::vector<std::string>>;
 
   serde::Result<SchemaText> text_of(std::string_view subject, int version) override {
-    HW_SQL_ASSIGN(const RegisteredSchema found, by_version(subject, version));
+    HW_ASSIGN(const RegisteredSchema found, by_version(subject, version));
     return SchemaText{found.schema->format(), found.schema->canonical(), found.references};
   }
 
   serde::Result<void> require_subject(api::AclOperation operation, std::string_view subject) const {
-    HW_SQL_ASSIGN(const std::string target, subjects_->index().resolve_alias(subject));
+    HW_ASSIGN(const std::string target, subjects_->index().resolve_alias(subject));
     const services::Permission permission{operation, api::AclResource::topic, services::topic_of_subject(target)};
     const Result<bool> allowed = user_->may(permission);
     if (!allowed) return serde::error_of(serde::Error::Kind::unreachable, allowed.error().text);
@@ -136,10 +136,10 @@ class UserRegistry final : public serde::Registry {
   }
 
   serde::Result<void> require_schema(const std::string& schema, const std::function<Subjects()>& fetch) const {
-    HW_SQL_ASSIGN(std::vector<std::string> own, readable(subjects_->find(schema)));
+    HW_ASSIGN(std::vector<std::string> own, readable(subjects_->find(schema)));
     if (!own.empty()) return {};
-    HW_SQL_ASSIGN(const auto current, fetch());
-    HW_SQL_ASSIGN(own, readable(current));
+    HW_ASSIGN(const auto current, fetch());
+    HW_ASSIGN(own, readable(current));
     if (own.empty())
       return registry_denial(
           fmt::format("{} needs DESCRIBE on the topic of a subject with schema {}.", user_->principal(), schema));

@@ -64,7 +64,7 @@ SqlResult<void> ResultWriter::start(Columns columns, Delivery delivery, http::He
   } else if (is_wrapped()) {
     Json header = Json::object({{"queryId", open_.query.id}, {"schema", schema_text(columns_)}});
     if (format_.items == Items::protobuf) {
-      HW_SQL_ASSIGN(const std::string schema, open_protobuf());
+      HW_ASSIGN(const std::string schema, open_protobuf());
       header.add("protoSchema", schema);
     }
     Json::object({{"header", header}}).dump_to(buffer_);

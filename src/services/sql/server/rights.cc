@@ -35,7 +35,7 @@ SqlResult<std::set<std::string>> describable_topics(const services::User& user,
 SqlResult<std::vector<SourcePtr>> Rights::visible_sources() const {
   std::vector<std::string> topics;
   for (const auto& [name, source] : engine_.catalog().sources) topics.push_back(source->topic);
-  HW_SQL_ASSIGN(const std::set<std::string> allowed, describable_topics(user_, topics));
+  HW_ASSIGN(const std::set<std::string> allowed, describable_topics(user_, topics));
   std::vector<SourcePtr> visible;
   for (const auto& [name, source] : engine_.catalog().sources)
     if (allowed.contains(source->topic)) visible.push_back(source);
@@ -44,11 +44,11 @@ SqlResult<std::vector<SourcePtr>> Rights::visible_sources() const {
 
 SqlResult<SourcePtr> Rights::require_source(const std::string& name, Position position) const {
   if (SourcePtr source = engine_.catalog().find_source(name)) {
-    HW_SQL_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, source->topic)));
+    HW_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, source->topic)));
     if (is_visible) return source;
     return hidden_from(user_, "the topic of " + quote_identifier(name));
   }
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
+  HW_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
   Catalog visible;
   for (const SourcePtr& source : sources) visible.sources[source->name] = source;
   return visible.require_source(name, position);
@@ -57,7 +57,7 @@ SqlResult<SourcePtr> Rights::require_source(const std::string& name, Position po
 SqlResult<void> Rights::check_query_id(const Statement& statement) const {
   if (const auto found = engine_.queries().find(statement.name); found != engine_.queries().end())
     return to_describe(found->second);
-  HW_SQL_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
+  HW_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
   std::set<std::string> topics;
   for (const SourcePtr& source : sources) topics.insert(source->topic);
   std::vector<std::string_view> ids;
@@ -76,37 +76,36 @@ SqlResult<void> Rights::check_names(const Statement& statement) const {
   if (names_source(kind)) {
     const bool creates = kind == StatementKind::create_source || kind == StatementKind::create_as_select;
     const bool exists = engine_.catalog().sources.contains(statement.name);
-    if (exists || (!creates && !statement.conditional)) HW_SQL_TRY(require_source(statement.name, statement.position));
+    if (exists || (!creates && !statement.conditional)) HW_TRY(require_source(statement.name, statement.position));
     if (exists && statement.conditional) return {};  // the engine does not look at the query
   }
   if (!statement.query) return {};
-  HW_SQL_TRY(require_source(statement.query->from.name, statement.query->from.position));
-  for (const Join& join : statement.query->joins) HW_SQL_TRY(require_source(join.right.name, join.right.position));
+  HW_TRY(require_source(statement.query->from.name, statement.query->from.position));
+  for (const Join& join : statement.query->joins) HW_TRY(require_source(join.right.name, join.right.position));
   return {};
 }
 
 SqlResult<void> Rights::to_describe(const PersistentQuery& query) const {
   for (const std::string& topic : query.topics()) {
-    HW_SQL_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, topic)));
+    HW_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, topic)));
     if (!is_visible) return hidden_from(user_, "all topics of the query");
   }
   return {};
 }
 
 SqlResult<void> Rights::to_read(const Plan& plan) const {
-  for (const auto& [alias, source] : plan.analysis.sources)
-    HW_SQL_TRY(require(user_, AclOperation::read, source->topic));
+  for (const auto& [alias, source] : plan.analysis.sources) HW_TRY(require(user_, AclOperation::read, source->topic));
   return {};
 }
 
 SqlResult<void> Rights::to_run(const PersistentQuery& query) const {
-  HW_SQL_TRY(to_read(*query.plan));
+  HW_TRY(to_read(*query.plan));
   if (query.kind == PersistentQuery::Kind::source_table) return {};
   return require(user_, AclOperation::write, query.target->topic);
 }
 
 SqlResult<void> Rights::to_control(const PersistentQuery& query, StatementKind kind) const {
-  HW_SQL_TRY(to_describe(query));
+  HW_TRY(to_describe(query));
   if (kind == StatementKind::resume || query.kind == PersistentQuery::Kind::source_table) return to_run(query);
   return require(user_, AclOperation::write, query.target->topic);
 }
@@ -115,7 +114,7 @@ SqlResult<void> Rights::to_control(const PersistentQuery& query, StatementKind k
 SqlResult<void> Rights::check_no_hidden_users(const Source& source) const {
   for (const auto& [id, query] : engine_.queries()) {
     if (!query.uses(source.name)) continue;
-    HW_SQL_ASSIGN(const bool is_visible, is_granted(to_describe(query)));
+    HW_ASSIGN(const bool is_visible, is_granted(to_describe(query)));
     if (!is_visible)
       return invalid(
           fmt::format("Cannot drop {} while a query that you may not see uses it.", quote_identifier(source.name)));
@@ -128,15 +127,14 @@ SqlResult<void> Rights::to_change(const Statement& statement) const {
   if (controls_queries(kind)) {
     for (const auto& [id, query] : engine_.queries())
       if (query.kind != PersistentQuery::Kind::source_table && (statement.all || id == statement.name))
-        HW_SQL_TRY(to_control(query, kind));
+        HW_TRY(to_control(query, kind));
     return {};
   }
   const bool drops = kind == StatementKind::drop_source;
   const SourcePtr source = engine_.catalog().find_source(statement.name);
   if (!source || (!drops && kind != StatementKind::alter_source && !statement.or_replace)) return {};
-  if (source->derived) HW_SQL_TRY(require(user_, AclOperation::write, source->topic));
-  if (const PersistentQuery* own = engine_.query_of(source->name))
-    HW_SQL_TRY(to_control(*own, StatementKind::terminate));
+  if (source->derived) HW_TRY(require(user_, AclOperation::write, source->topic));
+  if (const PersistentQuery* own = engine_.query_of(source->name)) HW_TRY(to_control(*own, StatementKind::terminate));
   return drops ? check_no_hidden_users(*source) : SqlResult<void>();
 }
 

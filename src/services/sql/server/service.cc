@@ -33,8 +33,8 @@ class SqlService final : public services::Service {
     if (!probe) return failure(probe.error().text);
     auto service = std::make_unique<SqlService>(std::move(settings), *own, *probe, context);
     Backend& backend = service->backend_;
-    HW_SQL_TRY(backend.commands.open([&backend] { backend.queries.reconcile(); },
-                                     [&context](const std::string& reason) { context.fail(reason); }));
+    HW_TRY(backend.commands.open([&backend] { backend.queries.reconcile(); },
+                                 [&context](const std::string& reason) { context.fail(reason); }));
     service->add_routes(context.router());
     return service;
   }
@@ -131,9 +131,9 @@ class SqlService final : public services::Service {
     std::set<std::string> topics;
     for (const CommandOutcome& outcome : outcomes)
       if (outcome.applied) topics.insert(outcome.applied->topics.begin(), outcome.applied->topics.end());
-    HW_SQL_ASSIGN(const std::set<std::string> visible, describable_topics(*user, {topics.begin(), topics.end()}));
-    HW_SQL_ASSIGN(const bool reads_commands,
-                  is_granted(require(*user, api::AclOperation::read, backend_.settings.command_topic())));
+    HW_ASSIGN(const std::set<std::string> visible, describable_topics(*user, {topics.begin(), topics.end()}));
+    HW_ASSIGN(const bool reads_commands,
+              is_granted(require(*user, api::AclOperation::read, backend_.settings.command_topic())));
     std::erase_if(outcomes, [&](const CommandOutcome& outcome) {
       const auto is_hidden = [&](const std::string& topic) { return !visible.contains(topic); };
       return outcome.applied ? std::ranges::any_of(outcome.applied->topics, is_hidden) : !reads_commands;

@@ -36,23 +36,23 @@ Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, co
 
 SqlResult<Session> Session::open(Backend& backend, const http::ExchangePtr& exchange, const Json& body) {
   const services::UserPtr user = services::user_of(exchange->request());
-  HW_SQL_ASSIGN(const ClientsPtr clients, backend.clients.of(*user));
+  HW_ASSIGN(const ClientsPtr clients, backend.clients.of(*user));
   Session session{backend, exchange, user, clients, backend.registry.for_user(user), backend.commands.state()};
   for (const char* name : {"streamsProperties", "properties"}) {
-    HW_SQL_ASSIGN(const auto members, scalars_of(body, name));
+    HW_ASSIGN(const auto members, scalars_of(body, name));
     for (const auto& [key, value] : members)
-      if (!value.is_null()) HW_SQL_TRY(set_property(session.overrides, key, value.text()));
+      if (!value.is_null()) HW_TRY(set_property(session.overrides, key, value.text()));
   }
-  HW_SQL_ASSIGN(const auto members, scalars_of(body, "sessionVariables"));
+  HW_ASSIGN(const auto members, scalars_of(body, "sessionVariables"));
   for (const auto& [key, value] : members) session.variables[upper_case(key)] = value.text();
   const std::int64_t wanted = body["commandSequenceNumber"].as_int().value_or(-1);
-  if (wanted > session.state->sequence || !backend.commands.replayed()) HW_SQL_TRY(session.refresh());
+  if (wanted > session.state->sequence || !backend.commands.replayed()) HW_TRY(session.refresh());
   if (wanted > session.state->sequence) return unavailable(fmt::format("There is no command number {} yet.", wanted));
   return session;
 }
 
 SqlResult<void> Session::refresh() {
-  HW_SQL_ASSIGN(state, backend.commands.latest_state());
+  HW_ASSIGN(state, backend.commands.latest_state());
   return {};
 }
 

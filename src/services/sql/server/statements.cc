@@ -15,9 +15,9 @@ using Kind = StatementKind;
 using Handler = SqlResult<Json> (*)(Session&, const Statement&);
 
 SqlResult<Json> change_session(Session& session, const Statement& statement) {
-  if (statement.kind == Kind::set) HW_SQL_TRY(set_property(session.overrides, statement.name, statement.value));
+  if (statement.kind == Kind::set) HW_TRY(set_property(session.overrides, statement.name, statement.value));
   if (statement.kind == Kind::unset) {
-    HW_SQL_ASSIGN(const PropertyRule* rule, find_property(statement.name));
+    HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
     session.overrides.erase(std::string(rule->name));
   }
   if (statement.kind == Kind::define) session.variables[upper_case(statement.name)] = statement.value;
@@ -27,14 +27,14 @@ SqlResult<Json> change_session(Session& session, const Statement& statement) {
 
 // Before the row is encoded, which may register a schema.
 SqlResult<void> check_insert(const Session& session, const Statement& statement) {
-  HW_SQL_ASSIGN(const SourcePtr target, session.rights().require_source(statement.name, statement.position));
+  HW_ASSIGN(const SourcePtr target, session.rights().require_source(statement.name, statement.position));
   return check_may_insert(session, target->topic);
 }
 
 SqlResult<Json> insert_values(Session& session, const Statement& statement) {
-  HW_SQL_TRY(check_insert(session, statement));
-  HW_SQL_ASSIGN(const InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
-  HW_SQL_ASSIGN(const ProducerPtr producer, session.clients->producer_for(record.topic));
+  HW_TRY(check_insert(session, statement));
+  HW_ASSIGN(const InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
+  HW_ASSIGN(const ProducerPtr producer, session.clients->producer_for(record.topic));
   const auto delivered = producer->deliver(as_record(record));
   if (!delivered) return cluster_error("Cannot insert the row", delivered.error());
   return Json();
@@ -85,18 +85,18 @@ class Validator {
   }
 
   SqlResult<void> check(const StatementText& text) {
-    HW_SQL_ASSIGN(const Statement statement, session_.parse(text));
+    HW_ASSIGN(const Statement statement, session_.parse(text));
     const Handler handler = handler_of(statement.kind);
-    if (handler == change_session || handler == refuse) HW_SQL_TRY(handler(session_, statement));
+    if (handler == change_session || handler == refuse) HW_TRY(handler(session_, statement));
     // Later statements may need what an ASSERT waits for.
     has_waited_ = has_waited_ || handler == assert_topic || handler == assert_schema;
     if (has_waited_) return {};
     if (handler == insert_values) {
-      HW_SQL_TRY(check_insert(session_, statement));
-      HW_SQL_TRY(evaluate_insert(statement, state_->engine.catalog()));
+      HW_TRY(check_insert(session_, statement));
+      HW_TRY(evaluate_insert(statement, state_->engine.catalog()));
     }
     if (handler != run_command) return {};
-    HW_SQL_ASSIGN(const Applied applied, validate_command(session_, statement, state_->engine, environment_));
+    HW_ASSIGN(const Applied applied, validate_command(session_, statement, state_->engine, environment_));
     if (applied.topic_to_delete) environment_.assume_deleted(applied.topic_to_delete->topic);
     return {};
   }
@@ -109,7 +109,7 @@ class Validator {
 };
 
 SqlResult<Json> run(Session& session, const StatementText& text) {
-  HW_SQL_ASSIGN(const Statement statement, session.parse(text));
+  HW_ASSIGN(const Statement statement, session.parse(text));
   return handler_of(statement.kind)(session, statement);
 }
 
@@ -123,13 +123,13 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
     return statement && is_command(statement->kind);
   };
   if (std::ranges::none_of(texts, stores) || !session.require_command_permission()) return {};
-  HW_SQL_TRY(backend.processing_log.ensure_topic());
+  HW_TRY(backend.processing_log.ensure_topic());
   const std::string text = processing_log_statement(log.stream, log.topic);
-  HW_SQL_ASSIGN(const Statement statement, parse_statement({text}));
-  HW_SQL_ASSIGN(const ClientsPtr own, Clients::open(backend.settings.client));
+  HW_ASSIGN(const Statement statement, parse_statement({text}));
+  HW_ASSIGN(const ClientsPtr own, Clients::open(backend.settings.client));
   ClusterEnvironment environment(own->admin(), nullptr);
-  HW_SQL_TRY(backend.commands.submit([&](const Engine& engine) -> SqlResult<Submission> {
-    HW_SQL_ASSIGN(Command command, engine.prepare(statement, {}, environment));
+  HW_TRY(backend.commands.submit([&](const Engine& engine) -> SqlResult<Submission> {
+    HW_ASSIGN(Command command, engine.prepare(statement, {}, environment));
     return Submission{"stream/`" + log.stream + "`/create", std::move(command)};
   }));
   return session.refresh();

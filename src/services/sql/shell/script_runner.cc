@@ -63,7 +63,7 @@ Result<std::string> read_script(std::istream& file) {
       return failure(fmt::format("it is larger than {} MiB", max_script_bytes >> 20));
   }
   if (!file.eof()) return failure(std::generic_category().message(errno));
-  HW_SQL_ASSIGN(SavedText saved, decode_saved_text(bytes));
+  HW_ASSIGN(SavedText saved, decode_saved_text(bytes));
   return std::move(saved.text);
 }
 
@@ -141,7 +141,7 @@ Result<void> ScriptRunner::run_statement(const StatementText& text) {
   if (!statement) return failure(statement.error().message());
   if (statement->kind == Kind::run_script) return run_file(statement->value);
   if (statement->kind == Kind::select || statement->kind == Kind::print) return run_query(text.text);
-  HW_SQL_ASSIGN(const Json entities, request(text.text));
+  HW_ASSIGN(const Json entities, request(text.text));
   remember(*statement);
   for (const Json& entity : entities.items()) {
     sequence_ = std::max(sequence_, entity["commandSequenceNumber"].as_int().value_or(-1));
@@ -176,7 +176,7 @@ Result<void> ScriptRunner::run_query(std::string_view statement) {
   };
   const auto response = endpoint_.client.send(call);
   if (interrupted_ && isatty(STDOUT_FILENO) != 0) print_text("\r\x1b[K");  // erases the terminal's ^C
-  HW_SQL_TRY(printer.finish());
+  HW_TRY(printer.finish());
   if (!response && response.error().kind != http::ClientError::Kind::cancelled) return no_response(response.error());
   if (response && !response->ok()) return refusal(*response, endpoint_.url);
   return {};

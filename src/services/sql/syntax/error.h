@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "foundation/base/try.h"
+
 namespace highwater::sql {
 
 // Lines and columns count from 1. Line 0 means that the position is unknown.
@@ -50,18 +52,3 @@ inline std::unexpected<Error> unavailable(std::string text) {
 }
 
 }  // namespace highwater::sql
-
-// Returns the error of a SqlResult from the calling function.
-#define HW_SQL_TRY(...)                                                   \
-  do {                                                                    \
-    auto sql_tried = (__VA_ARGS__);                                       \
-    if (!sql_tried) return std::unexpected(std::move(sql_tried).error()); \
-  } while (false)
-
-// The same, and moves the value into `target`, which may be a declaration. Expands to several statements.
-#define HW_SQL_ASSIGN(target, ...) HW_SQL_ASSIGN_AT(__COUNTER__, target, __VA_ARGS__)
-#define HW_SQL_ASSIGN_AT(number, target, ...) HW_SQL_ASSIGN_NUMBERED(number, target, __VA_ARGS__)
-#define HW_SQL_ASSIGN_NUMBERED(number, target, ...)                                         \
-  auto sql_result_##number = (__VA_ARGS__);                                                 \
-  if (!sql_result_##number) return std::unexpected(std::move(sql_result_##number).error()); \
-  target = std::move(*sql_result_##number)  // NOLINT(bugprone-macro-parentheses)

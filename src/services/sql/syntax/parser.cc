@@ -318,8 +318,8 @@ SqlResult<T> complete(TokenCursor& in, T value) {
 }  // namespace
 
 SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables) {
-  HW_SQL_ASSIGN(const std::string text,
-                variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
+  HW_ASSIGN(const std::string text,
+            variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
   TokenCursor in(text, source.start);
   Statement statement{.text = text};
   StatementParser(in, statement).parse();

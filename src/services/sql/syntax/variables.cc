@@ -64,7 +64,7 @@ SqlResult<std::string> substitute_variables(const StatementText& source, const V
     out.append(copied, token.text.begin());
     copied = token.text.end();
     if (token.kind == TokenKind::variable) {
-      HW_SQL_ASSIGN(const std::string value, variable_value(token, by_name));
+      HW_ASSIGN(const std::string value, variable_value(token, by_name));
       out += value;
     } else if (token.kind == TokenKind::string || token.kind == TokenKind::quoted_identifier) {
       substitute_in_quotes(token.text, by_name, out);

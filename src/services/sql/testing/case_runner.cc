@@ -54,16 +54,16 @@ class CaseRunner {
   }
 
   Result<std::string> run() {
-    HW_SQL_TRY(cluster_.declare(test_["topics"]));
-    HW_SQL_TRY(run_statements());
-    if (refusal_.empty()) HW_SQL_TRY(run_queries());
+    HW_TRY(cluster_.declare(test_["topics"]));
+    HW_TRY(run_statements());
+    if (refusal_.empty()) HW_TRY(run_queries());
     if (!test_["expectedException"].is_null()) {
       if (refusal_.empty()) return failure("expected an error, but the statements succeeded");
       return refusal_;
     }
     if (!refusal_.empty()) return failure(refusal_);
     if (const auto checked = check_outputs(); !checked) return failure(checked.error().text + first_logged_);
-    HW_SQL_TRY(check_post_conditions(test_["post"], engine_.catalog(), cluster_));
+    HW_TRY(check_post_conditions(test_["post"], engine_.catalog(), cluster_));
     return std::string();
   }
 
@@ -76,7 +76,7 @@ class CaseRunner {
     for (std::size_t i = 0; i < texts.size(); ++i) {
       const auto statement =
           parse_statement(texts[i], is_enabled("ksql.variable.substitution.enable") ? &variables_ : nullptr);
-      if (statement) HW_SQL_TRY(cluster_.prepare_for(*statement));
+      if (statement) HW_TRY(cluster_.prepare_for(*statement));
       const SqlResult<void> done = statement ? execute(*statement) : std::unexpected(statement.error());
       if (done) continue;
       const ErrorKind kind = done.error().kind;
@@ -94,7 +94,7 @@ class CaseRunner {
   SqlResult<void> execute(const Statement& statement) {
     if (is_command(statement.kind)) return execute_command(statement);
     if (statement.kind == StatementKind::insert_values) {
-      HW_SQL_ASSIGN(const InsertedRecord record, encode_insert(statement, engine_.catalog(), cluster_.registry()));
+      HW_ASSIGN(const InsertedRecord record, encode_insert(statement, engine_.catalog(), cluster_.registry()));
       write(record.topic, {record.key, record.value, record.timestamp.value_or(0)});
     } else if (statement.kind == StatementKind::set) {
       properties_[statement.name] = statement.value;
@@ -106,7 +106,7 @@ class CaseRunner {
       variables_.erase(upper_case(statement.name));
     } else {
       if (statement.query && statement.query->emit != Emit::none)
-        HW_SQL_TRY(plan_query(*statement.query, engine_.catalog(), properties_, QueryUse::push));
+        HW_TRY(plan_query(*statement.query, engine_.catalog(), properties_, QueryUse::push));
       return not_implemented("This statement needs a server. To test a SELECT, put it in CREATE ... AS.",
                              statement.position);
     }
@@ -115,9 +115,9 @@ class CaseRunner {
 
   // Through the stored form, as on a server.
   SqlResult<void> execute_command(const Statement& statement) {
-    HW_SQL_ASSIGN(const Command prepared, engine_.prepare(statement, properties_, cluster_));
-    HW_SQL_ASSIGN(const Command command, Command::from_json(prepared.to_json()));
-    HW_SQL_ASSIGN(const Applied applied, engine_.apply(command));
+    HW_ASSIGN(const Command prepared, engine_.prepare(statement, properties_, cluster_));
+    HW_ASSIGN(const Command command, Command::from_json(prepared.to_json()));
+    HW_ASSIGN(const Applied applied, engine_.apply(command));
     if (command.source) {
       SourcePtr& first = cluster_.topics()[command.source->topic].source;
       if (!first || first->name == command.source->name) first = command.source;
@@ -147,7 +147,7 @@ class CaseRunner {
 
   Result<void> run_queries() {
     for (const Json& input : test_["inputs"].items()) {
-      HW_SQL_ASSIGN(const auto* topic, topic_named(input["topic"].text()));
+      HW_ASSIGN(const auto* topic, topic_named(input["topic"].text()));
       auto record = serialize_input(input, *topic, cluster_.registry());
       if (!record) return failure(fmt::format("input {}: {}", inputs_.size() + 1, record.error().text));
       inputs_.emplace_back(input["topic"].text(), std::move(*record));
@@ -155,7 +155,7 @@ class CaseRunner {
     std::map<std::uint64_t, const PersistentQuery*> in_order;
     for (const auto& [id, query] : engine_.queries()) in_order[query.sequence] = &query;
     for (const auto& [sequence, query] : in_order) {
-      if (!query->paused) HW_SQL_TRY(run_query(*query));
+      if (!query->paused) HW_TRY(run_query(*query));
     }
     return {};
   }
@@ -164,9 +164,9 @@ class CaseRunner {
     const auto log = [this](const ProcessingError& error) {
       if (first_logged_.empty()) first_logged_ = fmt::format("; processing log: {}", error.text);
     };
-    HW_SQL_ASSIGN(const Topology topology,
-                  as_failure(persistent_topology(*query.plan, *query.target, {cluster_.registry(), log})));
-    HW_SQL_ASSIGN(const auto description, as_failure(topology.graph.describe()));
+    HW_ASSIGN(const Topology topology,
+              as_failure(persistent_topology(*query.plan, *query.target, {cluster_.registry(), log})));
+    HW_ASSIGN(const auto description, as_failure(topology.graph.describe()));
     std::set<std::string> read;
     for (const streams::NodeDescription& node : description.nodes) {
       if (node.is_internal) cluster_.topics().try_emplace(query.id + "-" + node.topic);
@@ -174,7 +174,7 @@ class CaseRunner {
         cluster_.topics().try_emplace(fmt::format("{}-{}-changelog", query.id, store));
       if (node.kind == "source" && !node.is_internal) read.insert(node.topic);
     }
-    HW_SQL_ASSIGN(auto driver, as_failure(streams::TestDriver::open(topology.graph, topology.on_error)));
+    HW_ASSIGN(auto driver, as_failure(streams::TestDriver::open(topology.graph, topology.on_error)));
     const auto feed = [&](const std::string& topic, const streams::OutputRecord& record) {
       if (!refusal_.empty() || !read.contains(topic)) return;
       if (const auto piped = pipe_record(driver, topic, record); !piped)
@@ -193,7 +193,7 @@ class CaseRunner {
     std::map<std::string, std::vector<const Json*>> by_topic;
     for (const Json& output : test_["outputs"].items()) by_topic[output["topic"].text()].push_back(&output);
     for (const auto& [name, expected] : by_topic) {
-      HW_SQL_ASSIGN(const auto* topic, topic_named(name));
+      HW_ASSIGN(const auto* topic, topic_named(name));
       for (std::size_t i = 0; i < expected.size() && i < topic->written.size(); ++i) {
         const auto checked = check_output(*expected[i], topic->written[i], *topic, cluster_.registry(), options);
         if (!checked) return failure(fmt::format("topic {}, record {}: {}", name, i + 1, checked.error().text));
@@ -234,7 +234,7 @@ std::vector<Json> expand_case(Json test) {
 }
 
 Result<std::string> run_case(const Json& test) {
-  HW_SQL_TRY(check_case_shape(test));
+  HW_TRY(check_case_shape(test));
   return CaseRunner(test).run();
 }
 

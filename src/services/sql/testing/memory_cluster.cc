@@ -43,7 +43,7 @@ Result<void> MemoryCluster::declare(const Json& entries) {
     if (entry["name"].text().empty() || settings.partitions < 1)
       return failure("a topic needs a name and at least one partition");
     topics_[entry["name"].text()].settings = settings;
-    if (entry.contains("keySchemaId") || entry.contains("valueSchemaId")) HW_SQL_TRY(register_schemas(entry, nullptr));
+    if (entry.contains("keySchemaId") || entry.contains("valueSchemaId")) HW_TRY(register_schemas(entry, nullptr));
   }
   return {};
 }
@@ -57,7 +57,7 @@ Result<void> MemoryCluster::prepare_for(const Statement& statement) {
         topic, Topic{{int_or(with.number("PARTITIONS"), implicit_partitions), int_or(with.number("REPLICAS"), 1)}});
   const bool names_id = with.has("KEY_SCHEMA_ID") || with.has("VALUE_SCHEMA_ID");
   for (const Json& entry : declared_) {
-    if (names_id || entry["name"].text() == topic) HW_SQL_TRY(register_schemas(entry, &statement));
+    if (names_id || entry["name"].text() == topic) HW_TRY(register_schemas(entry, &statement));
   }
   return {};
 }
@@ -70,7 +70,7 @@ Result<void> MemoryCluster::register_schemas(const Json& entry, const Statement*
     std::string format = entry[member_of(part, "Format")].text();
     if (format.empty() && user != nullptr) format = with_clause_of(*user).text(upper_case(member_of(part, "_FORMAT")));
     if (!uses_registry(parse_format(format).value_or(FormatKind::none))) continue;
-    HW_SQL_ASSIGN(const auto text, with_references(format, schema, entry[member_of(part, "SchemaReferences")]));
+    HW_ASSIGN(const auto text, with_references(format, schema, entry[member_of(part, "SchemaReferences")]));
     const std::string subject = name + "-" + member_of(part, "");
     const auto added = registry_->import(subject, text, int_or(entry[member_of(part, "SchemaId")].as_int(), 0));
     if (!added) return failure("the schema for " + subject + " is invalid: " + added.error().text);
@@ -81,12 +81,12 @@ Result<void> MemoryCluster::register_schemas(const Json& entry, const Statement*
 
 Result<serde::SchemaText> MemoryCluster::with_references(const std::string& format, const Json& schema,
                                                          const Json& references) {
-  HW_SQL_ASSIGN(const FormatKind kind, as_failure(parse_format(format)));
+  HW_ASSIGN(const FormatKind kind, as_failure(parse_format(format)));
   serde::SchemaText text{schema_format(kind), schema_source_text(schema, schema_format(kind))};
   for (const Json& reference : references.items()) {
     const std::string& name = reference["name"].text();
-    HW_SQL_ASSIGN(const auto referenced, with_references(format, reference["schema"], reference["references"]));
-    HW_SQL_ASSIGN(const auto added, as_failure(registry_->import(name, referenced)));
+    HW_ASSIGN(const auto referenced, with_references(format, reference["schema"], reference["references"]));
+    HW_ASSIGN(const auto added, as_failure(registry_->import(name, referenced)));
     text.references.push_back({name, name, added.version});
   }
   return text;

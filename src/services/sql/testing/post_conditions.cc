@@ -39,29 +39,29 @@ Result<void> check_formats(const Json& entry, const Source& source) {
   for (const RecordPart part : {RecordPart::key, RecordPart::value}) {
     const DataFormat& format = source.format_of(part);
     const Json& expected = entry[member_of(part, "Format")];
-    HW_SQL_TRY(check_features(entry[member_of(part, "Features")], format));
-    if (!expected.is_object()) HW_SQL_TRY(check_member(entry, member_of(part, "Format"), format_name(format.kind)));
-    HW_SQL_TRY(check_member(expected, "format", format_name(format.kind)));
-    HW_SQL_TRY(check_features(expected["features"], format));
-    HW_SQL_TRY(check_member(expected, "windowType", source.window ? to_sql(source.window->kind) : ""));
-    HW_SQL_TRY(check_member(expected, "windowSize", source.window ? std::to_string(source.window->size) : ""));
+    HW_TRY(check_features(entry[member_of(part, "Features")], format));
+    if (!expected.is_object()) HW_TRY(check_member(entry, member_of(part, "Format"), format_name(format.kind)));
+    HW_TRY(check_member(expected, "format", format_name(format.kind)));
+    HW_TRY(check_features(expected["features"], format));
+    HW_TRY(check_member(expected, "windowType", source.window ? to_sql(source.window->kind) : ""));
+    HW_TRY(check_member(expected, "windowSize", source.window ? std::to_string(source.window->size) : ""));
     const Json& properties = expected["properties"];
-    HW_SQL_TRY(check_member(properties, "fullSchemaName", translation_options(source, part).name));
-    HW_SQL_TRY(check_member(properties, "nullableRepresentation", format.nullable_representation));
-    HW_SQL_TRY(check_member(properties, "unwrapPrimitives", is_protobuf(format.kind) ? "true" : ""));
-    HW_SQL_TRY(check_member(properties, "schemaId", format.schema_id ? std::to_string(*format.schema_id) : ""));
-    HW_SQL_TRY(check_member(properties, "delimiter", {&format.delimiter, 1}));
+    HW_TRY(check_member(properties, "fullSchemaName", translation_options(source, part).name));
+    HW_TRY(check_member(properties, "nullableRepresentation", format.nullable_representation));
+    HW_TRY(check_member(properties, "unwrapPrimitives", is_protobuf(format.kind) ? "true" : ""));
+    HW_TRY(check_member(properties, "schemaId", format.schema_id ? std::to_string(*format.schema_id) : ""));
+    HW_TRY(check_member(properties, "delimiter", {&format.delimiter, 1}));
   }
   return {};
 }
 
 Result<void> check_expected_source(const Json& expected, const Catalog& catalog) {
-  HW_SQL_ASSIGN(const SourcePtr source, as_failure(catalog.require_source(expected["name"].text(), {})));
-  HW_SQL_TRY(check_member(expected, "type", to_sql(source->kind)));
-  HW_SQL_TRY(check_member(expected, "isSource", source->read_only ? "true" : "false"));
+  HW_ASSIGN(const SourcePtr source, as_failure(catalog.require_source(expected["name"].text(), {})));
+  HW_TRY(check_member(expected, "type", to_sql(source->kind)));
+  HW_TRY(check_member(expected, "isSource", source->read_only ? "true" : "false"));
   if (expected.contains("schema")) {
-    HW_SQL_ASSIGN(const Columns columns, as_failure(parse_schema(expected["schema"].text())));
-    HW_SQL_TRY(require_equal("schema", keys_first(columns), keys_first(source->columns)));
+    HW_ASSIGN(const Columns columns, as_failure(parse_schema(expected["schema"].text())));
+    HW_TRY(require_equal("schema", keys_first(columns), keys_first(source->columns)));
   }
   return check_formats(expected, *source);
 }
@@ -72,22 +72,21 @@ Result<void> check_expected_topic(const Json& expected, MemoryCluster& cluster) 
   const auto found = cluster.topics().find(name);
   if (found == cluster.topics().end() || !found->second.source) return failure("no stream or table uses it");
   const Source& source = *found->second.source;
-  HW_SQL_TRY(check_member(expected, "partitions", std::to_string(found->second.settings.partitions)));
-  HW_SQL_TRY(check_member(expected, "replicas", std::to_string(found->second.settings.replicas)));
+  HW_TRY(check_member(expected, "partitions", std::to_string(found->second.settings.partitions)));
+  HW_TRY(check_member(expected, "replicas", std::to_string(found->second.settings.replicas)));
   for (const RecordPart part : {RecordPart::key, RecordPart::value}) {
     const Json& schema = expected[member_of(part, "Schema")];
     if (schema.is_null()) continue;
     serde::RegisteredSchema actual;
     if (source.format_of(part).kind == FormatKind::protobuf_nosr) {
-      HW_SQL_ASSIGN(actual.schema, as_failure(generate_schema(source, part)));
+      HW_ASSIGN(actual.schema, as_failure(generate_schema(source, part)));
     } else {
-      HW_SQL_ASSIGN(actual, as_failure(cluster.registry()->by_version(source.subject(part))));
+      HW_ASSIGN(actual, as_failure(cluster.registry()->by_version(source.subject(part))));
     }
     const serde::Format format = actual.schema->format();
-    HW_SQL_ASSIGN(
-        const auto wanted,
-        as_failure(cluster.registry()->parse({format, schema_source_text(schema, format), actual.references})));
-    HW_SQL_TRY(require_equal(member_of(part, "Schema"), wanted->normalized(), actual.schema->normalized()));
+    HW_ASSIGN(const auto wanted,
+              as_failure(cluster.registry()->parse({format, schema_source_text(schema, format), actual.references})));
+    HW_TRY(require_equal(member_of(part, "Schema"), wanted->normalized(), actual.schema->normalized()));
   }
   return check_formats(expected, source);
 }

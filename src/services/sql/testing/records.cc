@@ -35,12 +35,12 @@ Result<void> append_with_schema(const Json& json, const serde::ParsedSchema& sch
     return {};
   }
   const std::string& message = source.format_of(part).schema_name;
-  if (uses_registry(source.format_of(part).kind)) HW_SQL_TRY(as_failure(schema.write_message_indexes(message, out)));
-  HW_SQL_ASSIGN(const serde::Schema model, as_failure(schema.to_model(translation_options(source, part))));
+  if (uses_registry(source.format_of(part).kind)) HW_TRY(as_failure(schema.write_message_indexes(message, out)));
+  HW_ASSIGN(const serde::Schema model, as_failure(schema.to_model(translation_options(source, part))));
   const Result<Value> value = typed_value(json, model);
   // A union's value may also be written without naming its branch.
   if (!value) return as_failure(schema.from_json(json.dump(), out, serde::JsonStyle::plain, message));
-  HW_SQL_ASSIGN(const auto encoder, as_failure(schema.encoder(model, {.message = message})));
+  HW_ASSIGN(const auto encoder, as_failure(schema.encoder(model, {.message = message})));
   return as_failure(encoder->encode(*value, out));
 }
 
@@ -55,18 +55,17 @@ Result<NullableText> serialize_part(const Json& json, const MemoryCluster::Topic
   std::string out;
   if (kind == FormatKind::kafka) {
     const serde::Schema schema = to_schema(columns[0].type);
-    HW_SQL_ASSIGN(const Value value, typed_value(json, schema));
-    HW_SQL_ASSIGN(const auto encoder, as_failure(serde::primitive_encoder(schema.type())));
-    HW_SQL_TRY(as_failure(encoder->encode(value, out)));
+    HW_ASSIGN(const Value value, typed_value(json, schema));
+    HW_ASSIGN(const auto encoder, as_failure(serde::primitive_encoder(schema.type())));
+    HW_TRY(as_failure(encoder->encode(value, out)));
   } else if (kind == FormatKind::protobuf_nosr) {
-    HW_SQL_ASSIGN(const auto schema, as_failure(generate_schema(source, part)));
-    HW_SQL_TRY(append_with_schema(json, *schema, source, part, out));
+    HW_ASSIGN(const auto schema, as_failure(generate_schema(source, part)));
+    HW_TRY(append_with_schema(json, *schema, source, part, out));
   } else {
-    HW_SQL_ASSIGN(const auto writer, topic.schemas.contains(part)
-                                         ? topic.schemas.at(part)
-                                         : as_failure(registry->by_version(source.subject(part))));
+    HW_ASSIGN(const auto writer, topic.schemas.contains(part) ? topic.schemas.at(part)
+                                                              : as_failure(registry->by_version(source.subject(part))));
     append_big_endian(out, writer.id, 5);
-    HW_SQL_TRY(append_with_schema(json, *writer.schema, source, part, out));
+    HW_TRY(append_with_schema(json, *writer.schema, source, part, out));
   }
   return out;
 }
@@ -84,12 +83,12 @@ Result<serde::TypedValue> deserialize_part(const NullableText& bytes, const Sour
   serde::DecoderPtr decoder = serde::json_decoder();
   if (format.kind != FormatKind::json) result.schema = record_schema(format, columns);
   if (format.kind == FormatKind::kafka) {
-    HW_SQL_ASSIGN(decoder, as_failure(serde::primitive_decoder(result.schema.type())));
+    HW_ASSIGN(decoder, as_failure(serde::primitive_decoder(result.schema.type())));
   } else if (format.kind == FormatKind::protobuf_nosr) {
-    HW_SQL_ASSIGN(const auto schema, as_failure(generate_schema(source, part)));
-    HW_SQL_ASSIGN(decoder, as_failure(schema->decoder(result.schema)));
+    HW_ASSIGN(const auto schema, as_failure(generate_schema(source, part)));
+    HW_ASSIGN(decoder, as_failure(schema->decoder(result.schema)));
   }
-  HW_SQL_ASSIGN(result.value, as_failure(decoder->decode(*bytes)));
+  HW_ASSIGN(result.value, as_failure(decoder->decode(*bytes)));
   return result;
 }
 
@@ -130,9 +129,9 @@ Result<streams::OutputRecord> serialize_input(const Json& input, const MemoryClu
   if (!input["timestamp"].is_null() && !input["timestamp"].as_int())
     return failure("the timestamp must be in whole milliseconds");
   streams::OutputRecord record{.timestamp = input["timestamp"].as_int().value_or(0)};
-  HW_SQL_ASSIGN(record.key, serialize_part(input["key"], topic, RecordPart::key, registry));
-  HW_SQL_ASSIGN(record.value, serialize_part(input["value"], topic, RecordPart::value, registry));
-  HW_SQL_ASSIGN(record.headers, read_headers(input));
+  HW_ASSIGN(record.key, serialize_part(input["key"], topic, RecordPart::key, registry));
+  HW_ASSIGN(record.value, serialize_part(input["value"], topic, RecordPart::value, registry));
+  HW_ASSIGN(record.headers, read_headers(input));
   if (const Json& window = input["window"]; record.key && !window.is_null()) {
     if (upper_case(window["type"].text()) == "SESSION")
       append_big_endian(*record.key, window["end"].as_int().value_or(0), 8);
@@ -148,8 +147,7 @@ Result<void> check_output(const Json& expected, const streams::OutputRecord& act
   const std::string window = window_text(pop_window(key, source.window));
   for (const RecordPart part : {RecordPart::key, RecordPart::value}) {
     const std::string name = member_of(part, "");
-    HW_SQL_ASSIGN(const auto got,
-                  deserialize_part(part == RecordPart::key ? key : actual.value, source, part, registry));
+    HW_ASSIGN(const auto got, deserialize_part(part == RecordPart::key ? key : actual.value, source, part, registry));
     options.format = source.format_of(part).kind;
     if (!value_matches(expected[name], got.value, got.schema, options))
       return record_differs(name, expected[name].dump(), serde::to_json(got.value, got.schema));
@@ -161,7 +159,7 @@ Result<void> check_output(const Json& expected, const streams::OutputRecord& act
       (timestamp.as_int() != 0 || options.checks_timestamp_zero)) {
     return record_differs("timestamp", timestamp.dump(), std::to_string(actual.timestamp));
   }
-  HW_SQL_ASSIGN(const RecordHeaders headers, read_headers(expected));
+  HW_ASSIGN(const RecordHeaders headers, read_headers(expected));
   if (headers == actual.headers) return {};
   Json shown = Json::array();
   for (const auto& [name, value] : actual.headers)

@@ -26,11 +26,11 @@ Result<Value> struct_from_api_json(const Json& json, const Type& type) {
 Result<Value> collection_from_api_json(const Json& json, const Type& type) {
   std::vector<Value> items;
   for (const Json& element : json.items()) {
-    HW_SQL_ASSIGN(items.emplace_back(), from_api_json(element, type.element()));
+    HW_ASSIGN(items.emplace_back(), from_api_json(element, type.element()));
   }
   for (const auto& [key, member] : json.members()) {
-    HW_SQL_ASSIGN(items.emplace_back(), from_api_json(key, type.key()));
-    HW_SQL_ASSIGN(items.emplace_back(), from_api_json(member, type.element()));
+    HW_ASSIGN(items.emplace_back(), from_api_json(key, type.key()));
+    HW_ASSIGN(items.emplace_back(), from_api_json(member, type.element()));
   }
   return json.is_array() ? Value::array(std::move(items)) : Value::map(std::move(items));
 }

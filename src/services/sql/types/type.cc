@@ -152,7 +152,7 @@ SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom) {
   if (name.arguments.empty() && name.name != "STRUCT") return resolve_simple_type(name, custom);
   std::vector<Type::Field> fields(name.arguments.size());
   for (std::size_t i = 0; i < fields.size(); ++i) {
-    HW_SQL_ASSIGN(fields[i].type, resolve_type(name.arguments[i], custom));
+    HW_ASSIGN(fields[i].type, resolve_type(name.arguments[i], custom));
     if (name.name == "STRUCT") fields[i].name = name.field_names[i];
   }
   Type type;
@@ -161,7 +161,7 @@ SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom) {
   } else {
     type = name.name == "MAP" ? Type::map(fields[0].type, fields[1].type) : Type::array(fields[0].type);
   }
-  HW_SQL_TRY(type.check_limits(name.position));
+  HW_TRY(type.check_limits(name.position));
   return type;
 }
 
