@@ -3,6 +3,9 @@ add_library(doctest_main STATIC ${CMAKE_SOURCE_DIR}/tests/support/doctest_main.c
 target_include_directories(doctest_main PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 highwater_room(foundation/base)
+# Abseil's string functions serve every module. Only those that call them depend on the libraries.
+pkg_check_modules(ABSL_STRINGS REQUIRED absl_strings)
+target_link_libraries(foundation_base PUBLIC -Wl,--push-state,--as-needed ${ABSL_STRINGS_LINK_LIBRARIES} -Wl,--pop-state)
 highwater_room(foundation/wire DEPS foundation/base)
 highwater_room(foundation/json DEPS foundation/base)
 highwater_room(foundation/regex DEPS foundation/base LIBRARIES PkgConfig::PCRE2)
@@ -22,6 +25,7 @@ highwater_room(machines/log DEPS foundation/base foundation/compress foundation/
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
 highwater_room(machines/replica DEPS foundation/base)
 highwater_room(machines/liveness DEPS foundation/base foundation/wire)
+highwater_room(machines/supervisor DEPS foundation/base)
 highwater_room(machines/sasl DEPS foundation/base foundation/crypto foundation/regex LIBRARIES PkgConfig::CJOSE)
 highwater_room(machines/metadata DEPS foundation/base foundation/wire protocol/messages)
 highwater_room(machines/quota DEPS foundation/base machines/metadata)

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "client/cluster/backoff.h"
+#include "foundation/base/backoff.h"
 #include "link/call.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"

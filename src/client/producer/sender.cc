@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/cluster/backoff.h"
+#include "foundation/base/backoff.h"
 #include "link/call.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
