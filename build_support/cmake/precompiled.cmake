@@ -26,7 +26,7 @@ if(HIGHWATER_UNITY)
   highwater_header_group(broker "^(engine|server)_|^node$" ${metadata} io/file.h io/on_worker.h
     link/call.h engine/routing/cores.h)
   highwater_header_group(services "^(services|serde|http)(_|$)|^client_library$" ${containers} ${base} foundation/json/json.h
-    http/message.h highwater/client.h highwater/serde.h)
+    http/message.h highwater/serde.h)
   highwater_header_group(client "^(client|tools|sim|link)(_|$)" ${protocol} link/call.h client/cluster/cluster.h client/admin/call.h)
   highwater_header_group(system "." ${containers})
 else()

@@ -16,8 +16,8 @@
 // What holds for all of it:
 // - Errors are values: a Result holds what was asked for, or an Error that says in one sentence what is wrong. Nothing
 //   throws.
-// - Every object has one thread of its own, which talks to the brokers. Any thread may call any function; a function
-//   that asks a broker waits for the answer.
+// - Every object has one thread of its own, which talks to the brokers, unless it is opened on a Runtime
+//   (<highwater/runtime.h>). Any thread may call any function; a function that asks a broker waits for the answer.
 // - Settings have the names, units and defaults of Kafka's Java clients. A name that no Kafka client knows is refused.
 //   A setting without effect here, such as interceptor.classes, is accepted with a warning on stderr.
 // - Times are milliseconds; timestamps count from 1970 in UTC.
@@ -69,6 +69,10 @@ struct Error {
   std::string text = {};  // for people
   // Of a change or a record: nobody knows whether it was carried out. Without it, it certainly was not.
   bool maybe_done = false;
+
+  // Whether the same work, with a new client if necessary, can succeed without a change by a person: true for an
+  // outage, false for a missing permission or a wrong setting.
+  bool is_transient() const;
 };
 
 template <class T>
@@ -96,6 +100,8 @@ class ConsumerBody;
 class GroupMemberBody;
 class ProducerBody;
 struct RecordsMemory;
+
+class Runtime;
 
 // -- Producing -------------------------------------------------------------------------------------------------------
 
@@ -162,6 +168,7 @@ class Producer {
  public:
   // Does not wait for a broker. A setting that is wrong is told here.
   static Result<Producer> open(const Config& config);
+  static Result<Producer> open(const Config& config, const Runtime& runtime);
   Producer(Producer&&) noexcept;
   Producer& operator=(Producer&&) noexcept;
   // As close().
@@ -270,6 +277,38 @@ struct Assignor {
   std::function<void(const Assignment&, std::int32_t generation)> on_assignment = {};
 };
 
+// A place in a partition that is safe to store: the id tells a topic from a later one with the same name.
+struct Position {
+  std::string topic_id = {};  // as TopicFacts::id. Empty: unknown, so the topic's current id is adopted
+  std::int64_t offset = 0;
+
+  bool operator==(const Position&) const = default;
+};
+
+// A change outside the program, after which reading cannot simply continue.
+struct TopicEvent {
+  enum class Kind : std::uint8_t {
+    deleted,           // the topic no longer exists. Default: wait for it
+    recreated,         // it has another id than the position. Default: read the new topic from its start
+    partitions_added,  // `partition.index` is the first new one. Default: a group assigns them; assign() does not
+    offset_missing,    // the group has no offset: it is new, expired or was deleted. Default: auto.offset.reset
+    records_removed,   // retention or a deletion has passed the position. Default: auto.offset.reset
+    log_truncated,     // the partition ends before the position. Default: auto.offset.reset
+  };
+
+  Kind kind = Kind::deleted;
+  Partition partition = {};
+  std::optional<Position> position = {};  // where the consumer was; nothing if it had no position yet
+  std::optional<Position> next = {};      // where it continues by default, if that is known
+  std::int32_t partition_count = 0;       // of the topic now
+  std::string text = {};                  // one sentence for people, with topic, partition and offsets
+};
+
+// Called within poll(), once per partition (partitions_added: per topic), after the records before the change and
+// before any record after it. Unless it calls seek(), the default of the event applies. If it returns an error, poll()
+// returns that error, and the partition gives no records until seek().
+using OnTopicEvent = std::function<Result<void>(const TopicEvent&)>;
+
 // Where an offset is looked for: at a timestamp, or at one of the ends.
 inline constexpr std::int64_t latest = -1;
 inline constexpr std::int64_t earliest = -2;
@@ -299,9 +338,12 @@ class Consumer {
  public:
   // Does not wait for a broker. A setting that is wrong is told here.
   static Result<Consumer> open(const Config& config);
+  static Result<Consumer> open(const Config& config, const Runtime& runtime);
   // Offers these assignors instead of the default ones. If partition.assignment.strategy is set, it selects among
   // these and the built-in ones.
   static Result<Consumer> open_with_assignors(const Config& config, const std::vector<Assignor>& assignors);
+  static Result<Consumer> open_with_assignors(const Config& config, const std::vector<Assignor>& assignors,
+                                              const Runtime& runtime);
   Consumer(Consumer&&) noexcept;
   Consumer& operator=(Consumer&&) noexcept;
   // As close().
@@ -330,6 +372,12 @@ class Consumer {
   void wakeup();
   // What keeps records from coming at the moment; nothing when all is well.
   std::optional<Error> trouble() const;
+  // For a program that does not wait in poll(). After a poll() without records, `ready` is called as soon as another
+  // one has records, a callback or an error to deliver, or trouble() has changed; also once when it is set. Until then,
+  // max.poll.interval.ms does not run. It is called on any thread, and must neither wait nor use the consumer.
+  void on_ready(std::function<void()> ready);
+  // Set it before subscribe() or assign().
+  void on_topic_event(OnTopicEvent listener);
 
   // Commits where the group goes on: behind the records that poll() has given, or at these offsets (of the record to
   // read next).
@@ -350,6 +398,12 @@ class Consumer {
   Result<std::int64_t> position(const Partition& partition);
   // The next poll() goes on there; also at `earliest` or `latest`.
   Result<void> seek(const Partition& partition, std::int64_t offset);
+  // The same with a stored position. If the topic has another id, no record is read from there: a TopicEvent comes.
+  Result<void> seek_to(const Partition& partition, const Position& position);
+  // The id of the topic from which poll() gives the partition's records. Empty while it is unknown. Does not wait.
+  std::string topic_id(const Partition& partition) const;
+  // How many offsets the position is behind the end that the last fetch reported, if known. Does not wait.
+  std::optional<std::int64_t> lag(const Partition& partition) const;
   // A paused partition stays assigned, and gives no records.
   Result<void> pause(const Partitions& partitions);
   Result<void> resume(const Partitions& partitions);
@@ -412,6 +466,7 @@ class GroupMember {
  public:
   // Does not wait for a broker. The first poll() joins.
   static Result<GroupMember> open(const Config& config, GroupProtocol protocol);
+  static Result<GroupMember> open(const Config& config, GroupProtocol protocol, const Runtime& runtime);
   GroupMember(GroupMember&&) noexcept;
   GroupMember& operator=(GroupMember&&) noexcept;
   // As close().
@@ -420,6 +475,8 @@ class GroupMember {
   Result<GroupEvent> poll(Milliseconds limit);
   // Ends a poll() that waits in another thread, or else the next one.
   void wakeup();
+  // As Consumer::on_ready(), after a poll() without an event.
+  void on_ready(std::function<void()> ready);
   // Rejoins. The group rebalances if this member is the leader or its metadata has changed.
   void request_rebalance();
   // Leaves the group.
@@ -546,6 +603,7 @@ class Admin {
  public:
   // Does not wait for a broker. A setting that is wrong is told here.
   static Result<Admin> open(const Config& config);
+  static Result<Admin> open(const Config& config, const Runtime& runtime);
   Admin(Admin&&) noexcept;
   Admin& operator=(Admin&&) noexcept;
   ~Admin();

@@ -2,9 +2,42 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 namespace highwater::kafka {
+
+bool Error::is_transient() const {
+  using enum api::ErrorCode;
+  if (kind == Kind::config || kind == Kind::unsupported || kind == Kind::damaged) return false;
+  constexpr std::array permanent{topic_authorization_failed,
+                                 group_authorization_failed,
+                                 cluster_authorization_failed,
+                                 transactional_id_authorization_failed,
+                                 delegation_token_authorization_failed,
+                                 sasl_authentication_failed,
+                                 unsupported_sasl_mechanism,
+                                 security_disabled,
+                                 message_too_large,
+                                 record_list_too_large,
+                                 invalid_record,
+                                 invalid_timestamp,
+                                 invalid_topic_exception,
+                                 invalid_group_id,
+                                 invalid_config,
+                                 invalid_partitions,
+                                 invalid_required_acks,
+                                 invalid_session_timeout,
+                                 invalid_transaction_timeout,
+                                 policy_violation,
+                                 unsupported_version,
+                                 unsupported_compression_type,
+                                 unsupported_for_message_format,
+                                 unsupported_assignor,
+                                 offset_out_of_range};
+  return std::ranges::none_of(permanent, [this](api::ErrorCode one) { return api::wire_code(one) == code; });
+}
 
 std::unexpected<Error> error_of(Error::Kind kind, std::string text) {
   return std::unexpected(Error{.kind = kind, .text = std::move(text)});

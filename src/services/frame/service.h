@@ -6,6 +6,7 @@
 #pragma once
 
 #include <highwater/client.h>
+#include <highwater/runtime.h>
 
 #include <cstdint>
 #include <initializer_list>
@@ -37,6 +38,13 @@ class Service {
   virtual void stop() {}
 };
 
+struct AuditEvent {
+  enum class Outcome : std::uint8_t { done, denied, failed };
+  std::string_view action;  // "DROP STREAM"
+  std::string_view object;  // "ORDERS"; never a secret
+  Outcome outcome = Outcome::done;
+};
+
 // Outlives the service.
 class Context {
  public:
@@ -52,6 +60,8 @@ class Context {
   // -- At any time, from any thread --
   // bootstrap.servers, the service's own credentials and the other client keys under ServiceSpec::client_prefixes.
   virtual const kafka::Config& client_config() const = 0;
+  // The process's runtime, for all clients and background work.
+  virtual const kafka::Runtime& runtime() const = 0;
   // For calls to other instances of this service: the listener's stores, and the service's own password if it has one.
   // To forward a request, pass its Authorization header on.
   virtual const http::ClientOptions& peer_client_options() const = 0;
@@ -72,6 +82,9 @@ class Context {
   virtual Result<UserPtr, http::Response> login(std::string_view authorization) = 0;
   // User::may() for the request's user. Returns the 403 or 503 to send, or nothing if the user has the permission.
   virtual std::optional<http::Response> deny(const http::Request& request, const Permission& permission) = 0;
+  // Writes a line to the audit log, with the request's user and address. Denials and failed logins that the frame
+  // answers are logged without this, and so is every other request that may change something, by its route.
+  virtual void audit(const http::Request& request, const AuditEvent& event) = 0;
   // Logs the reason and stops the service with exit status 1.
   virtual void fail(std::string_view reason) = 0;
 
