@@ -102,7 +102,8 @@ highwater_room(server/handlers DEPS foundation/base foundation/compress foundati
   HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   TEST_DEPS io/sim)
-highwater_room(node/config DEPS foundation/base machines/configs auth/providers)
+highwater_room(program DEPS foundation/base)
+highwater_room(node/config DEPS foundation/base machines/configs program auth/providers)
 highwater_room(client/cluster DEPS auth/client foundation/base foundation/wire protocol/api protocol/messages io link auth/providers TEST_DEPS io/sim)
 
 highwater_room(client/producer DEPS foundation/compress protocol/records client/cluster TEST_DEPS io/sim)
@@ -140,7 +141,7 @@ target_link_libraries(tools_share_groups PUBLIC tools_consumer_groups)
 target_link_libraries(tools_streams_groups PUBLIC tools_consumer_groups)
 target_link_libraries(tools_streams_application_reset PUBLIC tools_streams_groups)
 highwater_room(tools/cli DEPS machines/configs protocol/api protocol/messages protocol/records client tools/frame tools/questions tools/traffic
-  tools/stored tools/topics node/launcher)
+  tools/stored tools/topics program/launcher)
 highwater_room(tools/verify DEPS protocol/messages protocol/records machines/log link tools/cli)
 list(TRANSFORM tools PREPEND tools/ OUTPUT_VARIABLE tool_rooms)
 highwater_room(tools DEPS ${tool_rooms} tools/balance tools/verify tools/cli tools/status)
@@ -150,14 +151,14 @@ set(version_source ${CMAKE_BINARY_DIR}/generated/version.cc)
 add_custom_target(version BYPRODUCTS ${version_source} COMMAND ${CMAKE_COMMAND} -DVERSION=${PROJECT_VERSION}
   -DOUTPUT=${version_source} -P ${CMAKE_SOURCE_DIR}/build_support/cmake/write_version.cmake)
 pkg_check_modules(ABSL_SYMBOLIZE REQUIRED IMPORTED_TARGET GLOBAL absl_symbolize)
-highwater_room(node/daemon DEPS foundation/base LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source}
+highwater_room(program/daemon DEPS foundation/base LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source}
   TEST_DEPS io/linux)
-add_dependencies(node_daemon version)
-highwater_room(node/launcher DEPS foundation/base io/linux)
+add_dependencies(program_daemon version)
+highwater_room(program/launcher DEPS foundation/base io/linux)
 highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
   engine/integrity engine/log_dirs node node/config)
 highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/metadata_log node/config)
-highwater_room(node/process DEPS node/daemon node/launcher foundation/base io/linux engine/metadata_log node/config node/format node node/monitoring LIBRARIES Threads::Threads)
+highwater_room(node/process DEPS program/daemon program/launcher foundation/base io/linux engine/metadata_log node/config node/format node node/monitoring LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
 add_executable(highwater ${main_sources})

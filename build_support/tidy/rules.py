@@ -87,7 +87,7 @@ def floors(source, table):
 # -- what hides time, chance and threads -----------------------------------------------------------------------------
 
 OUTSIDE_WORLD = ("src/io/linux/", "src/node/format", "src/node/process", "src/node/scripts", "src/tools/", "sim/runner/", "bench/", "tests/",
-                 "src/node/daemon", "src/node/launcher", "src/http/", "src/streams/runtime/", "src/services/")
+                 "src/program/", "src/http/", "src/streams/runtime/", "src/services/")
 
 
 def outside_world(source):

@@ -11,7 +11,7 @@
 #include "foundation/base/utf8.h"
 #include "machines/configs/config_table.h"
 #include "machines/configs/values.h"
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 
 namespace highwater::node {
 namespace {
@@ -88,7 +88,7 @@ bool is_directory(const std::string& path) {
 }
 
 Result<ConfigFile> read_properties_file(const std::string& path) {
-  const auto bytes = read_text_file(path);
+  const auto bytes = program::read_text_file(path);
   if (!bytes) return std::unexpected(bytes.error());
   const auto wrong = [&path](const Failure& why) { return failure(fmt::format("{}, {}", path, why.text)); };
   auto values = parse_properties(*bytes);

@@ -11,18 +11,18 @@
 #include <span>
 
 #include "foundation/base/utf8.h"
-#include "node/daemon/crash_report.h"
-#include "node/daemon/version.h"
 #include "node/format/accept_loss_verb.h"
 #include "node/format/feature_verbs.h"
 #include "node/format/format_verb.h"
 #include "node/init/init_verb.h"
-#include "node/launcher/service_verbs.h"
 #include "node/main/keys_verb.h"
 #include "node/main/words.h"
 #include "node/process/dev_services.h"
 #include "node/process/run_node.h"
 #include "node/scripts/kafka_scripts.h"
+#include "program/daemon/crash_report.h"
+#include "program/daemon/version.h"
+#include "program/launcher/service_verbs.h"
 #include "tools/tools.h"
 
 namespace highwater::node {
@@ -42,10 +42,11 @@ CLI::Option* add_choice(CLI::App& app, const std::string& option, Value& value, 
       ->check([names = std::move(names)](const std::string& word) { return refuse_choice(word, names); });
 }
 
-void add_log_options(CLI::App& app, LogOptions& log) {
-  using Formats = std::map<std::string, LogFormat>;
+void add_log_options(CLI::App& app, program::LogOptions& log) {
+  using Formats = std::map<std::string, program::LogFormat>;
   using Levels = std::map<std::string, LogLevel>;
-  add_choice(app, "--log-format", log.format, Formats{{"kafka", LogFormat::kafka}, {"json", LogFormat::json}},
+  add_choice(app, "--log-format", log.format,
+             Formats{{"kafka", program::LogFormat::kafka}, {"json", program::LogFormat::json}},
              "kafka (default) or json")
       ->option_text("kafka|json");
   add_choice(app, "--log-level", log.threshold,
@@ -205,12 +206,14 @@ void add_tools(CLI::App& app, Verb& verb) {
       });
   };
   add(tools::short_verbs(), "Topics, records and groups");
-  for (const ServiceVerb& service : service_verbs()) {
+  for (const program::ServiceVerb& service : program::service_verbs()) {
     const std::string name(service.name);
     app.add_subcommand(name, std::string(service.summary))
         ->group("Services and their clients")
         ->callback([&verb, name] {
-          verb = [name] { return static_cast<ExitStatus>(exec_service_verb("highwater", {&name, 1}).value_or(1)); };
+          verb = [name] {
+            return static_cast<ExitStatus>(program::exec_service_verb("highwater", {&name, 1}).value_or(1));
+          };
         });
   }
   add(tools::kafka_tools(), "Apache Kafka tools, also available as kafka-NAME");
@@ -230,7 +233,8 @@ std::vector<std::string> without_short_equals(const std::vector<std::string>& ar
 
 int run(std::vector<std::string> arguments) {
   CLI::App app("Highwater: a streaming platform compatible with Apache Kafka 4.3", "highwater");
-  app.set_version_flag("--version", fmt::format("highwater {} (Kafka 4.3)\ncommit {}", release_version, build_commit));
+  app.set_version_flag(
+      "--version", fmt::format("highwater {} (Kafka 4.3)\ncommit {}", program::release_version, program::build_commit));
   app.require_subcommand(1);
   Verb verb;
   DevOptions dev;
@@ -282,10 +286,10 @@ void take_standard_descriptors() {
 int main(int argc, char** argv) {
   using namespace highwater::node;
   take_standard_descriptors();
-  install_crash_report("highwater");
+  highwater::program::install_crash_report("highwater");
   std::signal(SIGXFSZ, SIG_IGN);  // a file at its limit of size (ulimit -f) fails the write, not the program
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
-  if (const auto status = exec_service_verb(argc > 0 ? argv[0] : "", arguments)) return *status;
+  if (const auto status = highwater::program::exec_service_verb(argc > 0 ? argv[0] : "", arguments)) return *status;
   if (argc > 0)
     if (const auto status = highwater::tools::run_called(argv[0], arguments)) return *status;
   if (!arguments.empty())

@@ -18,7 +18,7 @@
 #include "io/tls/certificate_authority.h"
 #include "machines/configs/values.h"
 #include "node/config/absolute_path.h"
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 
 namespace highwater::node {
 namespace {
@@ -73,8 +73,8 @@ Result<void> DevSecurity::write_certificates(const DevOptions& options) const {
   apply(sources.preset);
   if (const auto config = load_config(sources))  // the node reports a failure itself
     for (const configs::Endpoint& endpoint : config->settings.advertised_listeners) hosts.insert(endpoint.host);
-  const auto key = read_text_file(path("ca.key"));
-  const auto certificate = read_text_file(path("ca.pem"));
+  const auto key = program::read_text_file(path("ca.key"));
+  const auto certificate = program::read_text_file(path("ca.pem"));
   const auto node =
       key && certificate
           ? io::tls::issue_certificate({*key, *certificate}, {"highwater", {hosts.begin(), hosts.end()}, from, until})
@@ -86,7 +86,7 @@ Result<void> DevSecurity::write_certificates(const DevOptions& options) const {
 Result<std::string> DevSecurity::read_or_create_secret(const std::string& name) const {
   if (::access(path(name).c_str(), F_OK) != 0)
     if (auto written = write(name, random_password() + '\n'); !written) return std::unexpected(written.error());
-  const auto stored = read_text_file(path(name));
+  const auto stored = program::read_text_file(path(name));
   if (!stored) return std::unexpected(stored.error());
   std::string secret(configs::trim(*stored));
   if (secret.empty() || secret.find_first_of("\"\\\r\n") != std::string::npos)

@@ -12,7 +12,7 @@
 
 #include "io/linux/clock.h"
 #include "node/config/absolute_path.h"
-#include "node/launcher/service_verbs.h"
+#include "program/launcher/service_verbs.h"
 
 namespace highwater::node {
 namespace {
@@ -30,9 +30,12 @@ std::string check_service_override(const std::string& text) {
 
 DevServices::DevServices(const DevOptions& options, const DevSecurity* security) : is_enabled_(!options.no_services) {
   constexpr const char* levels[] = {"trace", "debug", "info", "warn", "error", "fatal"};
-  command_ = {services_program_path(), "dev",
-              "--log-level",           levels[static_cast<int>(options.log.threshold)],
-              "--log-format",          options.log.format == LogFormat::json ? "json" : "kafka"};
+  command_ = {program::services_program_path(),
+              "dev",
+              "--log-level",
+              levels[static_cast<int>(options.log.threshold)],
+              "--log-format",
+              options.log.format == program::LogFormat::json ? "json" : "kafka"};
   set("listen", options.listen);
   set("brokers", std::to_string(options.nodes));
   set("data.dir", absolute_path(options.data, working_directory()) + "-services");

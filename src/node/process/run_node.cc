@@ -15,9 +15,6 @@
 #include "io/address_text.h"
 #include "io/linux/cores.h"
 #include "node/config/load.h"
-#include "node/daemon/descriptor_limit.h"
-#include "node/daemon/signals.h"
-#include "node/daemon/supervisor.h"
 #include "node/node.h"
 #include "node/process/cpu_limit.h"
 #include "node/process/dev_cluster.h"
@@ -26,6 +23,9 @@
 #include "node/process/first_start.h"
 #include "node/process/monitoring_start.h"
 #include "node/security.h"
+#include "program/daemon/descriptor_limit.h"
+#include "program/daemon/signals.h"
+#include "program/daemon/supervisor.h"
 
 namespace highwater::node {
 namespace {
@@ -62,18 +62,20 @@ std::string clients_table(const Node& node) {
 }
 
 // Runs one node on its cores. Lives on the stack of the main thread.
-class NodeProcess final : public SignalListener {
+class NodeProcess final : public program::SignalListener {
  public:
-  NodeProcess(const LoadedConfig& config, io::Cores& cores, LogWriter& log, const Supervisor& supervisor,
-              std::size_t descriptors, std::shared_ptr<const NodeSecurity> security, Instant (*metrics_clock)())
+  NodeProcess(const LoadedConfig& config, io::Cores& cores, program::LogWriter& log,
+              const program::Supervisor& supervisor, std::size_t descriptors,
+              std::shared_ptr<const NodeSecurity> security, Instant (*metrics_clock)())
       : config_(config),
         cores_(cores),
         reactor_(cores.reactor(0)),
         writer_(log),
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
-        node_(config.settings, NodeDeps{reactors_of(cores), log, log_files_per_core(descriptors, cores.size()),
-                                        connections_max(descriptors), precise_now, std::move(security), metrics_clock}),
+        node_(config.settings,
+              NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
+                       program::connections_max(descriptors), precise_now, std::move(security), metrics_clock}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
@@ -223,8 +225,8 @@ class NodeProcess final : public SignalListener {
   const LoadedConfig& config_;
   io::Cores& cores_;
   io::LinuxReactor& reactor_;
-  LogWriter& writer_;
-  const Supervisor& supervisor_;
+  program::LogWriter& writer_;
+  const program::Supervisor& supervisor_;
   monitoring::Endpoint* monitoring_ = nullptr;
   Logger log_;
   Node node_;
@@ -237,11 +239,11 @@ class NodeProcess final : public SignalListener {
   io::TaskGroup tasks_;  // last: its frames go first
 };
 
-ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const Manner& manner,
+ExitStatus run(const LoadedConfig& config, const program::LogOptions& log_options, const Manner& manner,
                AfterSignal after_signal) {
-  block_signals();
-  const Supervisor supervisor = Supervisor::from_environment();
-  LogWriter log(log_options);
+  program::block_signals();
+  const program::Supervisor supervisor = program::Supervisor::from_environment();
+  program::LogWriter log(log_options);
   const Logger logger(log, "kafka.server.KafkaRaftServer");
   const auto security = NodeSecurity::load(config.settings, logger);
   const auto http_settings =
@@ -250,7 +252,7 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
     fmt::print(stderr, "highwater: {}\n", http_settings.error().text);
     return ExitStatus::bad_configuration;
   }
-  const std::size_t descriptors = raise_descriptor_limit();
+  const std::size_t descriptors = program::raise_descriptor_limit();
   auto cores = io::Cores::start(core_count(config.settings.own.cores), {});
   if (!cores) {
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
@@ -263,7 +265,7 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr);
-  const SignalWatch signals(process);
+  const program::SignalWatch signals(process);
   // After the threads that a node cannot do without.
   const auto endpoint = start_monitoring(*http_settings, by_default, config.settings, *security, log);
   if (!endpoint) {
@@ -276,7 +278,7 @@ ExitStatus run(const LoadedConfig& config, const LogOptions& log_options, const 
   return process.stop_signal() == SIGINT ? ExitStatus::interrupted : ExitStatus::terminated;
 }
 
-ExitStatus load_and_run(const ConfigSources& sources, const LogOptions& log, const Manner& manner,
+ExitStatus load_and_run(const ConfigSources& sources, const program::LogOptions& log, const Manner& manner,
                         AfterSignal after_signal) {
   auto config = load_config(sources);
   if (!config) {
@@ -326,7 +328,7 @@ ExitStatus run_dev(const DevOptions& options) {
   return load_and_run({std::move(preset), "", options.overrides}, options.log, manner, AfterSignal::status_clean);
 }
 
-ExitStatus run_dev_member(const DevNode& node, const LogOptions& log) {
+ExitStatus run_dev_member(const DevNode& node, const program::LogOptions& log) {
   const Manner manner{.formats_empty = FormatsEmpty::any, .first = node.first, .ready = node.ready};
   return load_and_run(node.configuration, log, manner, AfterSignal::status_clean);
 }

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "node/config/load.h"
-#include "node/daemon/log_writer.h"
 #include "node/exit_status.h"
 #include "node/process/first_start.h"
+#include "program/daemon/log_writer.h"
 
 namespace highwater::node {
 
@@ -21,7 +21,7 @@ struct DevOptions {
   bool no_services = false;
   std::vector<std::string> service_overrides;
   std::vector<std::string> overrides;
-  LogOptions log;
+  program::LogOptions log;
 };
 
 // What a clean stop after SIGTERM or SIGINT is to the caller: our 0, or what a Java program ends with.
@@ -31,7 +31,7 @@ struct ServerOptions {
   std::string config;
   std::vector<std::string> overrides;
   bool formats_empty = false;  // directories of a node that is a cluster by itself
-  LogOptions log;
+  program::LogOptions log;
   AfterSignal after_signal = AfterSignal::status_clean;
 };
 
@@ -43,7 +43,7 @@ struct DevNode {
   FirstStart first;  // for directories that are empty
   int ready = -1;    // a descriptor that gets a byte and the metrics URL when clients are served
 };
-ExitStatus run_dev_member(const DevNode& node, const LogOptions& log);
+ExitStatus run_dev_member(const DevNode& node, const program::LogOptions& log);
 ExitStatus run_server(const ServerOptions& options);
 
 }  // namespace highwater::node

@@ -8,7 +8,7 @@
 #include "auth/providers/references.h"
 #include "foundation/base/nearest_word.h"
 #include "foundation/base/utf8.h"
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 #include "services/frame/service.h"
 
 namespace highwater::services {
@@ -23,7 +23,7 @@ Result<void> apply_option(CommandLine& line, const std::string& name, const std:
     line.overrides[value.substr(0, equals)] = value.substr(equals + 1);
   } else if (name == "--log-format") {
     if (word != "kafka" && word != "json") return failure("--log-format needs kafka or json");
-    line.log.format = word == "json" ? node::LogFormat::json : node::LogFormat::kafka;
+    line.log.format = word == "json" ? program::LogFormat::json : program::LogFormat::kafka;
   } else if (name == "--log-level") {
     const auto level = std::ranges::find(levels, word);
     if (level == levels.end()) return failure("--log-level needs trace, debug, info, warn, error or fatal");
@@ -63,7 +63,7 @@ Result<CommandLine> CommandLine::parse(std::span<const std::string> words) {
 Result<Properties> CommandLine::load_properties() const {
   Properties properties = overrides;
   if (!files.empty()) {
-    const auto text = node::read_text_file(files[0]);
+    const auto text = program::read_text_file(files[0]);
     if (!text) return std::unexpected(text.error());
     auto parsed = parse_properties(*text, is_utf8(*text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
     if (!parsed) return failure(files[0] + ", " + parsed.error().text);

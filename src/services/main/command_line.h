@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "foundation/base/properties.h"
-#include "node/daemon/log_writer.h"
+#include "program/daemon/log_writer.h"
 
 namespace highwater::services {
 
@@ -15,7 +15,7 @@ struct ServiceSpec;
 struct CommandLine {
   std::vector<std::string> files;
   Properties overrides;
-  node::LogOptions log;
+  program::LogOptions log;
   bool wants_help = false;
   bool is_daemon = false;
 

@@ -7,8 +7,8 @@
 #include "auth/providers/references.h"
 #include "http/url.h"
 #include "io/tls/settings.h"
-#include "node/config/text_file.h"
-#include "node/launcher/port_reservation.h"
+#include "program/launcher/port_reservation.h"
+#include "program/text_file.h"
 #include "services/main/service_process.h"
 
 namespace highwater::services {
@@ -16,7 +16,7 @@ namespace {
 
 struct DevService {
   ServiceSpec spec;
-  node::PortReservation port;
+  program::PortReservation port;
 };
 
 class DevPlan {
@@ -27,7 +27,7 @@ class DevPlan {
     for (const Verb& verb : verbs) {
       if (verb.service == nullptr) continue;
       const ServiceSpec spec = verb.service();
-      services_.push_back({spec, node::PortReservation(uses_free_ports ? 0 : spec.port)});
+      services_.push_back({spec, program::PortReservation(uses_free_ports ? 0 : spec.port)});
     }
     // The standard ports are in dependency order: the registry first, the console last.
     std::ranges::sort(services_, {}, [](const DevService& service) { return service.spec.port; });
@@ -46,7 +46,7 @@ class DevPlan {
 
   std::string url_of(std::string_view verb) const {
     const auto found = std::ranges::find(services_, verb, [](const DevService& service) { return service.spec.verb; });
-    return found == services_.end() ? "" : url(node::local_host_for(listen_), *found);
+    return found == services_.end() ? "" : url(program::local_host_for(listen_), *found);
   }
 
   Properties properties_of(const DevService& service) {
@@ -58,7 +58,7 @@ class DevPlan {
     if (!security_.empty()) {
       properties.emplace("listeners.https.ssl.keystore.location", security_ + "/node.pem");
       properties.emplace("listeners.https.ssl.truststore.location", security_ + "/ca.pem");
-      if (const auto token = node::read_text_file(security_ + "/metrics.token"); token && spec.verb == "console")
+      if (const auto token = program::read_text_file(security_ + "/metrics.token"); token && spec.verb == "console")
         properties.emplace("highwater.console.metrics.bearer.auth.token", io::tls::trim_space(*token));
     }
     if (spec.dev_settings != nullptr) properties.merge(spec.dev_settings(environment_of(spec)));
@@ -80,7 +80,7 @@ class DevPlan {
         .sql_url = url_of("sql-server"),
         .metrics_urls = given_.list("metrics.urls")};
     if (security_.empty()) return environment;
-    const auto password = node::read_text_file(security_ + "/admin.password").value_or("");
+    const auto password = program::read_text_file(security_ + "/admin.password").value_or("");
     environment.http_client = {{"ssl.truststore.location", security_ + "/ca.pem"},
                                {"basic.auth.credentials.source", "USER_INFO"},
                                {"basic.auth.user.info", fmt::format("admin:{}", io::tls::trim_space(password))}};

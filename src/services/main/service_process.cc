@@ -4,15 +4,15 @@
 #include <cstdio>
 
 #include "foundation/base/utf8.h"
-#include "node/daemon/descriptor_limit.h"
+#include "program/daemon/descriptor_limit.h"
 
 namespace highwater::services {
 namespace {
 
-node::Supervisor prepare_process() {
-  node::block_signals();
-  node::raise_descriptor_limit();
-  return node::Supervisor::from_environment();
+program::Supervisor prepare_process() {
+  program::block_signals();
+  program::raise_descriptor_limit();
+  return program::Supervisor::from_environment();
 }
 
 }  // namespace
@@ -21,7 +21,7 @@ void print_error(std::string_view verb, std::string_view message) {
   std::fprintf(stderr, "highwater %s: %s\n", printable(verb).c_str(), printable(message).c_str());
 }
 
-ServiceProcess::ServiceProcess(const node::LogOptions& log)
+ServiceProcess::ServiceProcess(const program::LogOptions& log)
     : supervisor_(prepare_process()), log_(log), signals_(*this) {}
 
 int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {

@@ -4,18 +4,18 @@
 #include <atomic>
 #include <list>
 
-#include "node/daemon/log_writer.h"
-#include "node/daemon/signals.h"
-#include "node/daemon/supervisor.h"
+#include "program/daemon/log_writer.h"
+#include "program/daemon/signals.h"
+#include "program/daemon/supervisor.h"
 #include "services/frame/service_host.h"
 
 namespace highwater::services {
 
 inline constexpr int bad_configuration_status = 78;
 
-class ServiceProcess final : private node::SignalListener {
+class ServiceProcess final : private program::SignalListener {
  public:
-  explicit ServiceProcess(const node::LogOptions& log);
+  explicit ServiceProcess(const program::LogOptions& log);
 
   // Prints the errors, and returns 0 or the exit status for them.
   int start(const ServiceSpec& spec, Launch launch);
@@ -32,13 +32,13 @@ class ServiceProcess final : private node::SignalListener {
   void on_stop_signal(int number) override;
   void on_quit() override {}
 
-  node::Supervisor supervisor_;
-  node::LogWriter log_;
+  program::Supervisor supervisor_;
+  program::LogWriter log_;
   std::atomic<int> stop_signal_ = 0;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::list<Hosted> services_;
-  node::SignalWatch signals_;
+  program::SignalWatch signals_;
 };
 
 // Prints "highwater VERB: MESSAGE" on stderr.

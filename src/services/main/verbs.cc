@@ -12,9 +12,9 @@
 #include <exception>
 
 #include "io/linux/paths.h"
-#include "node/daemon/crash_report.h"
-#include "node/daemon/version.h"
-#include "node/launcher/service_verbs.h"
+#include "program/daemon/crash_report.h"
+#include "program/daemon/version.h"
+#include "program/launcher/service_verbs.h"
 #include "services/main/dev_services.h"
 #include "services/main/service_process.h"
 
@@ -59,7 +59,7 @@ int run_service(const ServiceSpec& spec, const std::string& invoked_as, const Co
 }
 
 int dispatch(std::span<const Verb> verbs, const std::string& name, std::span<const std::string> words) {
-  const auto verb = std::ranges::find(verbs, node::resolve_service_alias(name), &Verb::name);
+  const auto verb = std::ranges::find(verbs, program::resolve_service_alias(name), &Verb::name);
   if (verb == verbs.end() && name != "dev")
     return fail_with(1, name, "this program has no such command; see highwater --help");
   if (name != "dev" && verb->command != nullptr) return verb->command(words);
@@ -71,7 +71,7 @@ int dispatch(std::span<const Verb> verbs, const std::string& name, std::span<con
 }  // namespace
 
 int run_program(std::span<const Verb> verbs, int argc, char** argv) {
-  node::install_crash_report("highwater-services");
+  program::install_crash_report("highwater-services");
   std::signal(SIGXFSZ, SIG_IGN);
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
   if (words.empty() || words[0] == "--help" || words[0] == "-h") {
@@ -80,7 +80,7 @@ int run_program(std::span<const Verb> verbs, int argc, char** argv) {
     return words.empty() ? 1 : 0;
   }
   if (words[0] == "--version") {
-    fmt::print("highwater-services {}\ncommit {}\n", node::release_version, node::build_commit);
+    fmt::print("highwater-services {}\ncommit {}\n", program::release_version, program::build_commit);
     return 0;
   }
   try {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "foundation/base/whole_number.h"
-#include "node/launcher/service_verbs.h"
+#include "program/launcher/service_verbs.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/progress.h"
 #include "tools/cli/record_codec.h"
@@ -282,7 +282,7 @@ int run_consume(std::span<const std::string> words) { return run_consume_with(wo
 int run_consume_with(std::span<const std::string> words, OpenCodec open_codec) {
   const auto arguments = Arguments::read(program_rule, words);
   if (!arguments) return tell_person(program_rule, arguments.error());
-  if (arguments->has("--schema") && open_codec == nullptr) return node::exec_services("consume", words);
+  if (arguments->has("--schema") && open_codec == nullptr) return program::exec_services("consume", words);
   const Outcome<int> status = work(*arguments, open_codec);
   return status ? *status : tell_person(status.error());
 }

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "node/launcher/service_verbs.h"
+#include "program/launcher/service_verbs.h"
 #include "protocol/api/internal_topics.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/progress.h"
@@ -238,7 +238,7 @@ int run_produce(std::span<const std::string> words) { return run_produce_with(wo
 int run_produce_with(std::span<const std::string> words, OpenCodec open_codec) {
   const auto arguments = Arguments::read(program_rule, words);
   if (!arguments) return tell_person(program_rule, arguments.error());
-  if (arguments->has("--schema") && open_codec == nullptr) return node::exec_services("produce", words);
+  if (arguments->has("--schema") && open_codec == nullptr) return program::exec_services("produce", words);
   const std::optional<std::string> segment = arguments->text("--segment");
   const Outcome<int> status = segment ? work_from_segment(*arguments, *segment) : work(*arguments, open_codec, nullptr);
   return status ? *status : tell_person(status.error());

@@ -7,7 +7,7 @@
 
 #include "foundation/base/utf8.h"
 #include "http/url.h"
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 #include "services/cli/endpoint.h"
 #include "services/connect/api/and_then.h"
 #include "services/connect/api/connector_file.h"
@@ -100,7 +100,7 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
 
 Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
   const std::string path = arguments.text("file").value_or("");
-  const auto text = node::read_text_file(path == "-" ? "/dev/stdin" : path);
+  const auto text = program::read_text_file(path == "-" ? "/dev/stdin" : path);
   if (!text) return std::unexpected(text.error());
   auto body = connect::parse_connector_file(*text);
   if (!body) return failure(path + ": " + body.error().text);

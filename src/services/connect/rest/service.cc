@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 #include "services/connect/api/connector_file.h"
 #include "services/connect/rest/api.h"
 
@@ -52,7 +52,7 @@ void write_job_metrics(metrics::TextWriter& out, const JobId& id, const JobStatu
 }
 
 Result<ConfigWriter::Change> read_connector_file(const std::string& path, const WorkerConfig& worker) {
-  const auto text = node::read_text_file(path);
+  const auto text = program::read_text_file(path);
   if (!text) return std::unexpected(text.error());
   const auto body = parse_connector_file(*text);
   if (!body) return failure(path + ": " + body.error().text);

@@ -7,7 +7,7 @@
 
 #include "foundation/base/log.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 // A moment as the clock on the wall shows it.
 struct LogTime {
@@ -20,4 +20,4 @@ enum class LogFormat : std::uint8_t { kafka, json };
 // With the line end. Line breaks inside the text stay in Kafka's pattern, as Kafka prints them.
 void append_log_line(std::string& out, LogFormat format, const LogTime& time, const LogLine& line);
 
-}  // namespace highwater::node
+}  // namespace highwater::program

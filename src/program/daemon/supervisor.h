@@ -9,7 +9,7 @@
 
 #include "foundation/base/time.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 class Supervisor {
  public:
@@ -36,4 +36,4 @@ class Supervisor {
   std::string state_directory_;
 };
 
-}  // namespace highwater::node
+}  // namespace highwater::program

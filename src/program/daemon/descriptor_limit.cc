@@ -1,11 +1,11 @@
-#include "node/daemon/descriptor_limit.h"
+#include "program/daemon/descriptor_limit.h"
 
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <cstdint>
 
-namespace highwater::node {
+namespace highwater::program {
 
 std::size_t raise_descriptor_limit() {
   rlimit limit{};
@@ -24,4 +24,4 @@ std::int32_t connections_max(std::size_t limit) {
   return static_cast<std::int32_t>(std::clamp<std::size_t>(limit, kept + 16, INT32_MAX) - kept);
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/daemon/log_writer.h"
+#include "program/daemon/log_writer.h"
 
 #include <time.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 // A closed or broken stdout loses lines; it must not stop the node.
@@ -109,4 +109,4 @@ void LogWriter::run() {
   }
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -2,10 +2,10 @@
 // the addresses into line numbers.
 #pragma once
 
-namespace highwater::node {
+namespace highwater::program {
 
 // Call once, first in main(). The process still ends by the signal, so exit status and core dump are unchanged.
 // Sanitizers keep their own reports.
 void install_crash_report(const char* program);
 
-}  // namespace highwater::node
+}  // namespace highwater::program

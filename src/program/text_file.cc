@@ -1,4 +1,4 @@
-#include "node/config/text_file.h"
+#include "program/text_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
-namespace highwater::node {
+namespace highwater::program {
 
 Result<std::string> read_text_file(const std::string& path) {
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -25,4 +25,4 @@ Result<std::string> read_text_file(const std::string& path) {
   return text;
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

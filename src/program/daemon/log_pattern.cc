@@ -1,11 +1,11 @@
-#include "node/daemon/log_pattern.h"
+#include "program/daemon/log_pattern.h"
 
 #include <fmt/format.h>
 
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 std::string_view level_name(LogLevel level) {
@@ -51,4 +51,4 @@ void append_log_line(std::string& out, LogFormat format, const LogTime& time, co
   out += '\n';
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -7,7 +7,7 @@
 
 #include "io/linux/descriptor.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 class PortReservation {
  public:
@@ -30,4 +30,4 @@ class PortReservation {
 // The host that reaches a server on this machine that listens on `listen`.
 std::string local_host_for(const std::string& listen);
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace highwater::node {
+namespace highwater::program {
 
 // Raises the soft limit to the hard one; the limit that then holds.
 std::size_t raise_descriptor_limit();
@@ -18,4 +18,4 @@ std::size_t log_files_per_core(std::size_t limit, std::size_t cores);
 // must be able to get one at all.
 std::int32_t connections_max(std::size_t limit);
 
-}  // namespace highwater::node
+}  // namespace highwater::program

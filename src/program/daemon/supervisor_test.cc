@@ -1,4 +1,4 @@
-#include "node/daemon/supervisor.h"
+#include "program/daemon/supervisor.h"
 
 #include <doctest/doctest.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #include <cstddef>
 #include <string>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 // What systemd does: a socket that gets datagrams, without a file.
@@ -79,4 +79,4 @@ TEST_CASE("a socket that is not there, and a name that is too long, are no harm"
   }
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-namespace highwater::node {
+namespace highwater::program {
 
 // Before any thread is made: threads inherit which signals they leave alone.
 void block_signals();
@@ -35,4 +35,4 @@ class SignalWatch {
   std::unique_ptr<Body> body_;
 };
 
-}  // namespace highwater::node
+}  // namespace highwater::program

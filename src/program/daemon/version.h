@@ -3,11 +3,11 @@
 
 #include <string_view>
 
-namespace highwater::node {
+namespace highwater::program {
 
 // Such as "0.1.0".
 extern const std::string_view release_version;
 // Twelve hexadecimal digits, followed by "-modified" if tracked files differed; "unknown" for a copy without history.
 extern const std::string_view build_commit;
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/daemon/crash_report.h"
+#include "program/daemon/crash_report.h"
 
 #include <absl/debugging/symbolize.h>
 #include <dlfcn.h>
@@ -14,9 +14,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "node/daemon/version.h"
+#include "program/daemon/version.h"
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 constexpr std::array crash_signals{SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT};
@@ -94,4 +94,4 @@ void install_crash_report(const char* program) {
   }
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/launcher/service_verbs.h"
+#include "program/launcher/service_verbs.h"
 
 #include <unistd.h>
 
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace highwater::node {
+namespace highwater::program {
 
 std::span<const ServiceVerb> service_verbs() {
   static constexpr ServiceVerb verbs[] = {
@@ -67,4 +67,4 @@ int exec_services(std::string_view verb, std::span<const std::string> arguments)
   return 1;
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/launcher/port_reservation.h"
+#include "program/launcher/port_reservation.h"
 
 #include <fmt/core.h>
 #include <netinet/in.h>
@@ -7,7 +7,7 @@
 
 #include "io/linux/addresses.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 PortReservation::PortReservation(std::uint16_t preferred) : preferred_(preferred) {
   if (!reserve(preferred)) reserve(0);
@@ -44,4 +44,4 @@ std::string local_host_for(const std::string& listen) {
   return listen.empty() || listen == "0.0.0.0" || listen == "::" ? "localhost" : listen;
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

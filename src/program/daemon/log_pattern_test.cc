@@ -1,8 +1,8 @@
-#include "node/daemon/log_pattern.h"
+#include "program/daemon/log_pattern.h"
 
 #include <doctest/doctest.h>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 constexpr LogTime moment{2026, 1, 31, 12, 0, 0, 123, 60};
@@ -24,4 +24,4 @@ TEST_CASE("a line as json is one object on one line") {
         "\"message\":\"[BrokerServer id=1] say \\\"hi\\\"\"}\n");
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/daemon/signals.h"
+#include "program/daemon/signals.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #include <atomic>
 #include <thread>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 bool is_ignored(int number) {
@@ -65,4 +65,4 @@ SignalWatch::~SignalWatch() {
   body_->thread.join();
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

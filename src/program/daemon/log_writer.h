@@ -11,9 +11,9 @@
 #include <string_view>
 
 #include "foundation/base/log.h"
-#include "node/daemon/log_pattern.h"
+#include "program/daemon/log_pattern.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 struct LogOptions {
   LogFormat format = LogFormat::kafka;
@@ -53,4 +53,4 @@ class LogWriter final : public LogSink {
   std::unique_ptr<Thread> thread_;  // last: starts when all of the above is there
 };
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -5,11 +5,11 @@
 
 #include "foundation/base/result.h"
 
-namespace highwater::node {
+namespace highwater::program {
 
 inline constexpr std::size_t text_file_limit = 4 << 20;  // bytes; a larger file is refused
 
 // The failure is a sentence that names the file and what is wrong with it.
 Result<std::string> read_text_file(const std::string& path);
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -1,4 +1,4 @@
-#include "node/daemon/supervisor.h"
+#include "program/daemon/supervisor.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -11,7 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace highwater::node {
+namespace highwater::program {
 namespace {
 
 std::string take_variable(const char* name) {
@@ -59,4 +59,4 @@ void Supervisor::send(std::string_view line, Patience patience) const {
   close(sender);
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::program

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace highwater::node {
+namespace highwater::program {
 
 struct ServiceVerb {
   std::string_view name;
@@ -24,4 +24,4 @@ std::optional<int> exec_service_verb(std::string_view program, std::span<const s
 // Replaces this process with `highwater-services VERB ARGUMENTS`. Returns the exit status if that fails.
 int exec_services(std::string_view verb, std::span<const std::string> arguments);
 
-}  // namespace highwater::node
+}  // namespace highwater::program
