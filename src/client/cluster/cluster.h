@@ -30,6 +30,9 @@ struct ClusterOptions {
   // The client returns to the bootstrap list when no known broker is reachable, when a broker demands it, and after
   // this long without metadata (KIP-899, KIP-1102). Empty: never.
   std::optional<Duration> rebootstrap_after = Duration::from_seconds(300);
+  // Equal for clients whose connections are interchangeable: the same cluster, credentials and connection settings.
+  // Empty: the client shares nothing, so that its first request proves its credentials.
+  std::string identity = {};
 };
 
 struct PartitionLeader {

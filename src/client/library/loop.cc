@@ -18,8 +18,41 @@ Loop::Loop(std::unique_ptr<io::ReactorThread> thread) : thread_(std::move(thread
   thread_->call([this] { tasks_ = std::make_unique<io::TaskGroup>(reactor().ready()); });
 }
 
+Result<std::unique_ptr<Loop>> Loop::attach(client::ClusterOptions cluster, const Runtime*) {
+  Result<std::unique_ptr<Loop>> started = start();
+  if (!started) return started;
+  Loop& loop = **started;
+  loop.call([&] { loop.cluster_ = std::make_unique<client::Cluster>(loop.reactor(), std::move(cluster)); });
+  return started;
+}
+
 Loop::~Loop() {
-  thread_->call([this] { tasks_.reset(); });
+  call([this] {
+    *is_attached_ = false;
+    tasks_.reset();
+    cluster_.reset();
+  });
+}
+
+bool Loop::is_current() const { return thread_->is_current(); }
+
+void Loop::post(Work work) {
+  reactor().post([is_attached = is_attached_, work = std::move(work)]() mutable {
+    if (*is_attached) work();
+  });
+}
+
+void Loop::call(Work work) { thread_->call(std::move(work)); }
+
+static io::Task<void> signal_after(io::Task<void> task, std::binary_semaphore& done) {
+  co_await std::move(task);
+  done.release();
+}
+
+void Loop::run(io::Task<void> task) {
+  std::binary_semaphore done(0);
+  reactor().post([&] { tasks_->spawn(signal_after(std::move(task), done)); });
+  done.acquire();
 }
 
 }  // namespace highwater::kafka
