@@ -113,6 +113,7 @@ RegistryPtr read_registry(Settings& file, const kafka::Config& client) {
 ServerSettings ServerSettings::read(services::Context& context) {
   Settings& file = context.settings();
   ServerSettings settings{
+      .runtime = context.runtime(),
       .service_id = file.text("ksql.service.id", "default_"),
       .url = read_url(file, "ksql.advertised.listener", context.urls().front()),
       .client = context.client_config(),
@@ -133,6 +134,7 @@ ServerSettings ServerSettings::read(services::Context& context) {
   settings.processing_log = read_processing_log(file, settings.service_id);
   if (file.choice("highwater.sql.command.permission", {"WRITE", "DESCRIBE"}) == "DESCRIBE")
     settings.command_permission = api::AclOperation::describe;
+  settings.registry_for = [registry = settings.registry](const std::string&) { return registry; };
   settings.client.erase("auto.offset.reset");
   settings.streams = settings.client;
   read_query_defaults(file, settings);

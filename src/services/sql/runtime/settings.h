@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 #include "services/frame/service.h"
@@ -19,6 +20,7 @@ struct ProcessingLogSettings {
 };
 
 struct ServerSettings {
+  kafka::Runtime runtime;  // of all clients and background work
   std::string service_id;
   std::string url;  // at which other servers reach this one
   kafka::Config client;
@@ -36,6 +38,8 @@ struct ServerSettings {
   api::AclOperation command_permission = api::AclOperation::write;  // on the command topic, to change the catalog
   ProcessingLogSettings processing_log;
   RegistryPtr registry;
+  // For a persistent query: `registry` with the rights of its owner, who is empty without login. Calls may block.
+  std::function<RegistryPtr(const std::string& owner)> registry_for;
   std::string connect_url;
   http::ClientOptions connect;
 
