@@ -17,11 +17,6 @@ struct RequestSource {
   StreamListener* listener = nullptr;
 };
 
-struct Rejection {
-  int status = 400;
-  std::string message;
-};
-
 struct FieldView {
   std::string_view name;
   std::string_view value;

@@ -28,6 +28,7 @@ struct Limits {
   std::size_t pool_threads = 64;                // started on demand
   std::size_t pool_queue = 4096;                // 503
   std::size_t stream_threads = 1024;            // 503
+  std::size_t user_percent = 50;                // one user's share of the memory, the pool, its queue and streams: 429
   // For the TLS handshake, for the headers, and for each 64 KiB of a buffered body: 408.
   Duration read_timeout = Duration::from_seconds(10);
   Duration write_timeout = Duration::from_seconds(60);  // while the client accepts no byte
@@ -52,6 +53,9 @@ class Authenticator {
   virtual std::shared_ptr<const Identity> cached(const Request& request) = 0;
   // May block. The error is sent to the client.
   virtual Result<std::shared_ptr<const Identity>, Response> authenticate(const Request& request) = 0;
+  // Whose share of the limits the request uses; empty for nobody's. Called on any thread, once Request::identity is
+  // set or the route needs none. It must not block.
+  virtual std::string user_name(const Request& /*request*/) { return {}; }
 };
 
 // Builds the responses for errors that the server detects itself.
@@ -74,6 +78,9 @@ struct ServerOptions {
   LogSink* log = &silent_log_sink();
   // Called on the event loop when a response begins. The route is null if none matched.
   std::function<void(const Route* route, int status, Duration elapsed)> on_response;
+  // Called once for a request that matched a route, when its response is decided, even if the client has gone. Any
+  // thread; it must not use the exchange.
+  std::function<void(const Request& request, const Route& route, const Response& response)> on_outcome;
 };
 
 }  // namespace highwater::http

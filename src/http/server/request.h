@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "http/message.h"
+#include "http/server/reservation.h"
 
 namespace highwater::http {
 
@@ -34,6 +35,12 @@ struct Request {
   std::shared_ptr<const Peer> peer;
   std::shared_ptr<const Identity> identity;
   bool is_http2 = false;
+  std::shared_ptr<RequestUsage> usage;  // null outside a server
+
+  // Counts memory that the handler is about to allocate, until the request ends. Errors: see Reservation::resize().
+  Result<void, Rejection> reserve(std::size_t bytes) const;
+  // An empty reservation in the name of this request.
+  Reservation reservation() const { return Reservation(usage); }
 
   std::string_view path() const;  // not decoded
   // The value of {name} in the route's pattern; empty if the pattern has none.

@@ -32,12 +32,18 @@ enum class Body : std::uint8_t {
   streamed,  // the handler starts after the headers and calls Exchange::read(); the body has no size limit
 };
 enum class Access : std::uint8_t { authenticated, open };
+// Which requests get a line in the audit log without a call by the handler.
+enum class Audit : std::uint8_t {
+  changes,  // denials, and all requests with another method than GET, HEAD and OPTIONS
+  denials,  // for a route that only reads or that carries records, or whose handler names its changes itself
+};
 
 struct RouteOptions {
   Run run = Run::pool;
   Body body = Body::buffered;
   Access access = Access::authenticated;
   std::size_t body_bytes = 0;  // replaces Limits::body_bytes
+  Audit audit = Audit::changes;
 };
 
 struct Route {

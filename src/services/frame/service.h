@@ -9,6 +9,7 @@
 #include <highwater/runtime.h>
 
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -45,6 +46,12 @@ struct AuditEvent {
   Outcome outcome = Outcome::done;
 };
 
+// The credentials that Context::login() checks.
+struct LoginMethods {
+  bool passwords = false;
+  bool tokens = false;  // the cluster may still lack OAUTHBEARER
+};
+
 // Outlives the service.
 class Context {
  public:
@@ -56,6 +63,9 @@ class Context {
   // For calls to another service: PREFIXssl.*, PREFIXbasic.auth.user.info, PREFIXbasic.auth.credentials.source and
   // PREFIXbearer.auth.token, with a prefix such as "schema.registry.".
   virtual http::ClientOptions read_http_client_options(std::string_view prefix) = 0;
+  // For a service with sessions on routes with Access::open: `lookup` returns the principal of the request's session,
+  // or an empty string, so that the limits per user apply before a handler starts. It must not block.
+  virtual void set_session_lookup(std::function<std::string(const http::Request&)> lookup) = 0;
 
   // -- At any time, from any thread --
   // bootstrap.servers, the service's own credentials and the other client keys under ServiceSpec::client_prefixes.
@@ -77,13 +87,20 @@ class Context {
   virtual http::Server& server() = 0;
 
   virtual bool requires_login() const = 0;
-  // Checks the value of an Authorization header, for a service with its own login form. Blocks unless cached. The
-  // error is a 401 (without WWW-Authenticate) or a 503.
+  virtual LoginMethods login_methods() const = 0;
+  // How long a login or a permission is trusted.
+  virtual Duration login_cache_time() const = 0;
+  // Checks the value of an Authorization header, for a route with Access::open. Blocks unless cached. The user becomes
+  // the request's for the audit log and the limits. The error is a 401 (without WWW-Authenticate), a 429 or a 503.
+  virtual Result<UserPtr, http::Response> login(const http::Request& request, std::string_view authorization) = 0;
+  // The same without a request, to check again credentials that were accepted earlier.
   virtual Result<UserPtr, http::Response> login(std::string_view authorization) = 0;
+  // The same for a name that the service has verified itself. That user acts as the service. Never blocks.
+  virtual Result<UserPtr, http::Response> login_verified(const http::Request& request, std::string_view name) = 0;
   // User::may() for the request's user. Returns the 403 or 503 to send, or nothing if the user has the permission.
   virtual std::optional<http::Response> deny(const http::Request& request, const Permission& permission) = 0;
-  // Writes a line to the audit log, with the request's user and address. Denials and failed logins that the frame
-  // answers are logged without this, and so is every other request that may change something, by its route.
+  // Writes a line to the audit log, with the request's user and address. It replaces the line that the request would
+  // get by its route and status (http::Audit), if it is called before the response begins.
   virtual void audit(const http::Request& request, const AuditEvent& event) = 0;
   // Logs the reason and stops the service with exit status 1.
   virtual void fail(std::string_view reason) = 0;
@@ -117,6 +134,9 @@ struct ServiceSpec {
   Result<std::unique_ptr<Service>> (*create)(Context& context) = nullptr;
   // Optional: the keys for `highwater dev`, except for listeners, TLS, login and the Kafka client.
   Properties (*dev_settings)(const DevEnvironment& environment) = nullptr;
+  // Optional: whether the file turns on a login that the service verifies itself. Then requires_login() is true even
+  // if the frame has no way to check credentials.
+  bool (*has_own_login)(const Properties& properties) = nullptr;
 };
 
 }  // namespace highwater::services

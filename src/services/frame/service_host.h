@@ -12,7 +12,8 @@ struct Launch {
   std::string invoked_as;
   std::vector<std::string> extra_files;
   LogSink* log = &silent_log_sink();
-  std::function<void()> on_failure;  // after Context::fail(), on any thread
+  std::function<void()> on_failure;       // after Context::fail(), on any thread
+  std::optional<kafka::Runtime> runtime;  // nothing: the service opens its own
 };
 
 struct StartError {

@@ -1,5 +1,6 @@
 // The caller of a request. With login, it is a user of the cluster, and the cluster's ACLs decide what it may do.
-// Without login, it may do everything and acts with the service's own credentials. Thread-safe.
+// Without login, or with a login that the cluster does not know (a password file), it may do everything and acts with
+// the service's own credentials. Thread-safe.
 #pragma once
 
 #include <highwater/client.h>
@@ -26,9 +27,11 @@ struct Permission {
 class User : public http::Identity {
  public:
   virtual bool is_anonymous() const = 0;
-  // As "User:alice", for messages. Do not base decisions on it: the cluster may map names.
+  // Whether client_config() keeps the service's credentials, and may() is always true.
+  virtual bool acts_as_service() const { return is_anonymous(); }
+  // As "User:alice": the name that the brokers use, for all passwords and tokens of the user. Objects belong to it.
   virtual const std::string& principal() const = 0;
-  // Equal for equal credentials, and no secret: the key for clients and objects that belong to a user.
+  // Equal for equal credentials, and no secret: the key for cached clients. It changes with each token.
   virtual const std::string& id() const = 0;
   // Replaces the credentials in `base` with the user's.
   virtual kafka::Config client_config(kafka::Config base) const = 0;
