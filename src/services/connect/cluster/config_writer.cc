@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "services/connect/api/and_then.h"
 #include "services/connect/config/connector_classes.h"
 #include "services/connect/tasks/source_offsets.h"
@@ -75,11 +76,15 @@ ApiResult<ConfigWriter::Outcome> ConfigWriter::put(Change change) {
   if (!parsed.errors.empty()) return invalid(parsed);
   if (before && change.mode == Mode::create) return api_error(409, "Connector " + change.name + " already exists");
   if (const auto fits = check_limits(change, parsed); !fits) return std::unexpected(fits.error());
+  std::string owner;
+  if (change.approve) {
+    HW_ASSIGN(owner, change.approve(before.get(), parsed, task_count(parsed)));
+  }
 
   std::vector<LogRecord> records;
   const TargetState target = before ? before->target : change.initial_state.value_or(TargetState::started);
   if (!before) records.push_back(target_record(change.name, target));
-  records.push_back(connector_record(change.name, change.config));
+  records.push_back(connector_record(change.name, change.config, owner));
   // A reference may resolve to a new value, so its tasks restart even if the text is the same.
   const bool has_reference = std::ranges::any_of(change.config, [](const auto& entry) {
     return entry.second.find(':', entry.second.find("${")) != std::string::npos;
@@ -115,6 +120,14 @@ ApiResult<> ConfigWriter::set_target(const std::string& name, TargetState target
     if (target == TargetState::stopped && !state.tasks.empty())
       append_task_records(records, name, {}, 0, state.tasks.size());
     return write(records);
+  });
+}
+
+ApiResult<> ConfigWriter::hold(const std::string& name, const ConnectorState& seen, std::string_view cause) {
+  return with_connector(name, [&](const ConnectorState& state) -> ApiResult<> {
+    if (state.config_offset != seen.config_offset || state.pause_cause == cause) return {};
+    if (state.target != TargetState::started && state.pause_cause.empty()) return {};  // by a user
+    return write({target_record(name, cause.empty() ? TargetState::started : TargetState::paused, cause)});
   });
 }
 

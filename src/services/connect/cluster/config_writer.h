@@ -37,6 +37,9 @@ class ConfigWriter {
     Properties config;
     std::vector<std::string> removed_keys;  // of a patch
     std::optional<TargetState> initial_state;
+    // Optional. Runs after the validation, while no connector can change. Returns the owner to store.
+    std::function<ApiResult<std::string>(const ConnectorState* before, const ConnectorConfig& parsed, int tasks)>
+        approve;
   };
   struct Outcome {
     ConnectorPtr before;  // null if it was created
@@ -49,6 +52,9 @@ class ConfigWriter {
   ApiResult<Outcome> put(Change change);
   ApiResult<> remove(const std::string& name);
   ApiResult<> set_target(const std::string& name, TargetState target);
+  // Pauses a running connector with a cause. An empty cause resumes one that was paused so. Does nothing if the
+  // connector has changed since `seen`.
+  ApiResult<> hold(const std::string& name, const ConnectorState& seen, std::string_view cause);
   ApiResult<> request_restart(const std::string& name, RestartRequest request);
   ApiResult<> set_log_level(const std::string& logger, std::string_view level);
   // Runs `action` while the connector cannot change.

@@ -34,7 +34,7 @@ class WorkerThread final : public Worker {
         config_.is_standalone ? make_standalone_membership(config_) : make_group_membership(config_, configs_, log_);
     if (!membership) return std::unexpected(membership.error());
     membership_ = std::move(*membership);
-    return on_success(and_then(and_then(configs_.start(log_, {environment_.on_status_change, on_log_level_}),
+    return on_success(and_then(and_then(configs_.start({environment_.on_status_change, on_log_level_}),
                                         [this] { return offsets_.start(); }),
                                [this] { return statuses_.start(); }),
                       [this] { thread_ = std::thread([this] { run(); }); });

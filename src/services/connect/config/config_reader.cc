@@ -35,6 +35,7 @@ std::string unknown_class(const std::vector<Class>& classes, const std::string& 
 ConfigReader::ConfigReader(Properties given, const WorkerConfig& worker, ConnectorConfig& out)
     : rest_(std::move(given)), worker_(worker), out_(out) {
   out.secrets = worker.secrets;
+  out.files = worker.files;
   for (auto& [key, value] : rest_) {
     if (auto resolved = resolve_references(worker.providers, key, value, out.secrets)) {
       if (*resolved != value && is_shown_as_name(key)) {

@@ -15,6 +15,8 @@
 
 namespace highwater::connect {
 
+inline constexpr std::string_view restricted_key = "highwater.restricted";
+
 template <class Class>
 struct PluginConfig {
   const Class* type = nullptr;
@@ -50,6 +52,8 @@ struct ConnectorConfig {
   std::vector<TransformConfig> transforms;
   std::vector<TopicRule> topic_rules;  // the first that matches applies
   kafka::Config producer, consumer, admin;
+  AllowedPaths files;
+  bool is_restricted = false;  // it has restricted_key, and gets none of the worker's files, providers and credentials
 
   Secrets secrets;
   std::vector<DescribedKey> keys;

@@ -33,6 +33,9 @@ struct WorkerConfig {
   Properties registry;    // for converters that name no other registry
   auth::ConfigProviders providers;
   AllowedPaths files;
+  std::string restricted_files;  // has a directory for each restricted connector; may be empty
+  std::size_t max_connectors_per_user = 0;
+  std::size_t max_tasks_per_user = 0;
   Secrets secrets;
 
   std::int64_t commit_interval_ms = 60'000;

@@ -69,6 +69,7 @@ Result<void> ConfigState::apply_connector(std::string_view name, const Json& val
   if (!config) return std::unexpected(config.error());
   ConnectorState& state = edit(name);
   state.config = std::move(*config);
+  state.owner = value["owner"].text();
   state.config_offset = offset_;
   update_has_current_tasks(state);
   return {};
@@ -107,9 +108,11 @@ Result<void> ConfigState::apply_target(std::string_view name, const Json& value)
   const std::string& text = value[value["state.v2"].is_string() ? "state.v2" : "state"].text();
   if (!value.is_null() && text != "STARTED" && text != "PAUSED" && text != "STOPPED")
     return failure("its state is unknown");
-  edit(name).target = text == "PAUSED"    ? TargetState::paused
-                      : text == "STOPPED" ? TargetState::stopped
-                                          : TargetState::started;
+  ConnectorState& state = edit(name);
+  state.pause_cause = value["cause"].text();
+  state.target = text == "PAUSED"    ? TargetState::paused
+                 : text == "STOPPED" ? TargetState::stopped
+                                     : TargetState::started;
   return {};
 }
 
@@ -154,15 +157,18 @@ Json to_json(const Properties& properties) {
   return json;
 }
 
-LogRecord connector_record(const std::string& name, const Properties& config) {
-  return record("connector-" + name, {{"properties", to_json(config)}});
+LogRecord connector_record(const std::string& name, const Properties& config, std::string_view owner) {
+  Json value = Json::object({{"properties", to_json(config)}});
+  if (!owner.empty()) value.add("owner", owner);
+  return {"connector-" + name, value.dump()};
 }
 
-LogRecord target_record(const std::string& name, TargetState target) {
+LogRecord target_record(const std::string& name, TargetState target, std::string_view cause) {
   const char* before_stop_existed = target == TargetState::started ? "STARTED" : "PAUSED";
-  return record(
-      "target-state-" + name,
+  Json value = Json::object(
       {{"state", before_stop_existed}, {"state.v2", target == TargetState::stopped ? "STOPPED" : before_stop_existed}});
+  if (!cause.empty()) value.add("cause", cause);
+  return {"target-state-" + name, value.dump()};
 }
 
 LogRecord task_count_record(const std::string& name, std::size_t count) {

@@ -27,8 +27,10 @@ struct RestartRequest {
 
 struct ConnectorState {
   Properties config;
+  std::string owner;  // as "User:alice"; empty without login
   std::vector<Properties> tasks;
   TargetState target = TargetState::started;
+  std::string pause_cause;         // set if the leader paused it, not a user
   bool has_current_tasks = false;  // there are tasks, and they were derived from `config`
   // For exactly-once sources: how many tasks may still have a producer, and whether those predate `tasks`.
   int fenced_task_count = 0;
@@ -71,8 +73,8 @@ Json to_json(const Properties& properties);
 
 inline constexpr std::string_view logger_key_prefix = "logger-cluster-";
 
-LogRecord connector_record(const std::string& name, const Properties& config);
-LogRecord target_record(const std::string& name, TargetState target);
+LogRecord connector_record(const std::string& name, const Properties& config, std::string_view owner = {});
+LogRecord target_record(const std::string& name, TargetState target, std::string_view cause = {});
 LogRecord task_count_record(const std::string& name, std::size_t count);
 LogRecord restart_record(const std::string& name, RestartRequest request);
 LogRecord logger_record(const std::string& logger, std::string_view level);

@@ -1,22 +1,21 @@
 #include "services/connect/storage/config_store.h"
 
-#include "foundation/base/utf8.h"
+#include "foundation/base/try.h"
 
 namespace highwater::connect {
 
-Result<void> ConfigStore::start(const Logger& logger, Listener listener) {
-  return log_->start([this, logger, listener = std::move(listener)](
-                         std::string_view key, std::optional<std::string_view> value, std::int64_t offset) {
+Result<void> ConfigStore::start(Listener listener) {
+  return log_->start([this, listener = std::move(listener)](std::string_view key, std::optional<std::string_view> value,
+                                                            std::int64_t offset) -> Result<void> {
     {
       const std::lock_guard lock(mutex_);
-      if (const auto applied = state_.apply(key, value, offset); !applied)
-        logger.error("Ignored the record {} at offset {} of the config topic: {}", printable(key), offset,
-                     applied.error().text);
+      HW_TRY(state_.apply(key, value, offset));
     }
-    if (!log_->ready()) return;
+    if (!log_->ready()) return {};
     if (key.starts_with(logger_key_prefix) && value)
       listener.on_log_level(key.substr(logger_key_prefix.size()), Json::parse(*value).value_or(Json())["level"].text());
     listener.on_change();
+    return {};
   });
 }
 

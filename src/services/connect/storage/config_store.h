@@ -23,7 +23,7 @@ class ConfigStore {
   };
 
   explicit ConfigStore(StateLogPtr log) : log_(std::move(log)) {}
-  Result<void> start(const Logger& logger, Listener listener);
+  Result<void> start(Listener listener);
   StateLog& log() const { return *log_; }
 
   ConnectorPtr find(std::string_view name) const;

@@ -12,13 +12,15 @@ std::string partition_id(const Json& partition) {
 
 Result<void> OffsetStore::start() {
   return log_->start(
-      [this](std::string_view key, std::optional<std::string_view> value, std::int64_t) { apply(key, value); });
+      [this](std::string_view key, std::optional<std::string_view> value, std::int64_t) { return apply(key, value); });
 }
 
-void OffsetStore::apply(std::string_view key, std::optional<std::string_view> value) {
+Result<void> OffsetStore::apply(std::string_view key, std::optional<std::string_view> value) {
   const Json parts = Json::parse(key).value_or(Json());
-  if (!parts.is_array() || parts.size() != 2 || !parts.at(0).is_string()) return;
-  Json offset = Json::parse(value.value_or("null")).value_or(Json());
+  if (!parts.is_array() || parts.size() != 2 || !parts.at(0).is_string())
+    return failure("its key is not [CONNECTOR, PARTITION]");
+  Json offset = Json::parse(value.value_or("null")).value_or(Json(false));
+  if (!offset.is_null() && !offset.is_object()) return failure("its value is not a JSON object");
   const std::string id = partition_id(parts.at(1));
   const std::lock_guard lock(mutex_);
   auto& entries = connectors_[parts.at(0).text()];
@@ -27,6 +29,7 @@ void OffsetStore::apply(std::string_view key, std::optional<std::string_view> va
   } else {
     entries[id] = {std::string(key), {parts.at(1), std::move(offset)}};
   }
+  return {};
 }
 
 Result<SourceOffsets> OffsetStore::read(const std::string& connector) {

@@ -41,7 +41,7 @@ class OffsetStore {
     std::string key;  // as first written, so that compaction and Apache's workers see one key per partition
     SourceOffset offset;
   };
-  void apply(std::string_view key, std::optional<std::string_view> value);
+  Result<void> apply(std::string_view key, std::optional<std::string_view> value);
 
   std::string topic_;
   OffsetStore* fallback_;

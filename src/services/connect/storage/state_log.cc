@@ -12,8 +12,10 @@
 #include <mutex>
 #include <system_error>
 
+#include "foundation/base/try.h"
 #include "io/linux/paths.h"
 #include "services/connect/storage/offset_file.h"
+#include "services/topic_log/stray_records.h"
 
 namespace highwater::connect {
 namespace {
@@ -30,8 +32,9 @@ class TopicStateLog final : public StateLog {
       : options_(std::move(options)), logger_(std::move(log)), transactional_id_(std::move(transactional_id)) {}
 
   Result<void> start(OnRecord on_record) override {
-    options_.on_record = [on_record = std::move(on_record)](const kafka::Received& record) {
-      if (record.key) on_record(*record.key, record.value, record.offset);
+    options_.on_record = [this, on_record = std::move(on_record)](const kafka::Received& record) {
+      const auto applied = record.key ? on_record(*record.key, record.value, record.offset) : failure("it has no key");
+      if (!applied) strays_.report(logger_, record.topic, record.partition, record.offset, applied.error().text);
     };
     auto opened = services::TopicLog::open(options_, logger_);
     if (!opened) return outcome(opened);
@@ -45,6 +48,7 @@ class TopicStateLog final : public StateLog {
   }
   Result<void> ready() const override { return outcome(log_->ready()); }
   bool exists() const override { return log_->exists(); }
+  std::uint64_t stray_records() const override { return strays_.count(); }
   Result<void> create() override { return outcome(log_->create()); }
   Result<void> read_to_end() override { return outcome(log_->read_to_end()); }
   void send(const LogRecord& record) override { static_cast<void>(log_->send(record)); }
@@ -69,6 +73,7 @@ class TopicStateLog final : public StateLog {
   services::TopicLogOptions options_;
   Logger logger_;
   std::string transactional_id_;
+  services::StrayRecords strays_;
   std::unique_ptr<services::TopicLog> log_;
   std::optional<services::FencedWriter> writer_;
 };
@@ -83,7 +88,7 @@ class MemoryLog : public StateLog {
   Result<void> write(std::span<const LogRecord> records) override {
     const std::lock_guard lock(mutex_);
     if (auto saved = save(records); !saved) return saved;
-    for (const LogRecord& record : records) on_record_(record.key, record.value, next_offset_++);
+    for (const LogRecord& record : records) HW_TRY(on_record_(record.key, record.value, next_offset_++));
     return {};
   }
 
@@ -110,7 +115,7 @@ class FileLog final : public MemoryLog {
       if (!entries) return problem(entries.error().text);
       entries_ = std::move(*entries);
     }
-    for (const auto& [key, value] : entries_) on_record(key, value, 0);
+    for (const auto& [key, value] : entries_) static_cast<void>(on_record(key, value, 0));  // others stay in the file
     return MemoryLog::start(std::move(on_record));
   }
 

@@ -18,9 +18,9 @@ using services::LogRecord;
 
 class StateLog {
  public:
-  // Called for one record at a time, on any thread.
+  // Called for one record at a time, on any thread. A failure means that the record is malformed and changed nothing.
   using OnRecord =
-      std::function<void(std::string_view key, std::optional<std::string_view> value, std::int64_t offset)>;
+      std::function<Result<void>(std::string_view key, std::optional<std::string_view> value, std::int64_t offset)>;
 
   virtual ~StateLog() = default;
   virtual Result<void> start(OnRecord on_record) = 0;
@@ -28,6 +28,7 @@ class StateLog {
   // As in services::TopicLog.
   virtual Result<void> ready() const { return {}; }
   virtual bool exists() const { return true; }
+  virtual std::uint64_t stray_records() const { return 0; }  // that were malformed
   virtual Result<void> create() { return {}; }
   virtual Result<void> read_to_end() { return {}; }
   virtual Result<void> write(std::span<const LogRecord> records) = 0;

@@ -59,10 +59,10 @@ void JobStatus::add_progress_to(Json& object) const {
 
 Result<void> StatusStore::start() {
   return log_->start(
-      [this](std::string_view key, std::optional<std::string_view> value, std::int64_t) { apply(key, value); });
+      [this](std::string_view key, std::optional<std::string_view> value, std::int64_t) { return apply(key, value); });
 }
 
-void StatusStore::apply(std::string_view key, std::optional<std::string_view> value) {
+Result<void> StatusStore::apply(std::string_view key, std::optional<std::string_view> value) {
   const std::lock_guard lock(mutex_);
   if (const std::size_t end = key.find(topic_separator);
       key.starts_with(topic_prefix) && end != std::string_view::npos) {
@@ -71,14 +71,18 @@ void StatusStore::apply(std::string_view key, std::optional<std::string_view> va
     topics_[connector].insert(topic);
     if (!value) topics_[connector].erase(topic);
     if (topics_[connector].empty()) topics_.erase(connector);
-    return;
+    return {};
   }
   std::optional<JobId> job;
   if (key.starts_with(connector_prefix)) job = JobId{std::string(key.substr(connector_prefix.size()))};
   if (key.starts_with(task_prefix)) job = JobId::parse_task(key.substr(task_prefix.size()));
-  if (!job) return;
+  if (!job) return failure("its key is unknown");
+  auto status = value.and_then(parse_status);
+  // Apache's workers may leave the state DESTROYED.
+  if (value && !status && !value->contains("DESTROYED")) return failure("its value is not a status");
   statuses_.erase(*job);
-  if (auto status = value.and_then(parse_status)) statuses_.emplace(*job, std::move(*status));
+  if (status) statuses_.emplace(*job, std::move(*status));
+  return {};
 }
 
 std::optional<JobStatus> StatusStore::find(const JobId& job) const {

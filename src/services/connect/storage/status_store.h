@@ -57,7 +57,7 @@ class StatusStore {
   Result<void> reset_topics(const std::string& connector);
 
  private:
-  void apply(std::string_view key, std::optional<std::string_view> value);
+  Result<void> apply(std::string_view key, std::optional<std::string_view> value);
 
   mutable std::mutex mutex_;
   Statuses statuses_;

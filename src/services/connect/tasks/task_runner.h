@@ -58,7 +58,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   int task_index() const override { return spec_.id.task; }
   int task_count() const override { return spec_.count; }
   const Logger& log() const override { return log_; }
-  const AllowedPaths& files() const override { return environment_.worker.files; }
+  const AllowedPaths& files() const override { return spec_.config->files; }
   bool is_cancelled() const override { return is_cancelled_; }
   bool wait(Milliseconds time) override;
   TaskResult<> back_off(std::string_view reason, Milliseconds at_least) override;
