@@ -100,8 +100,13 @@ io::Task<LinkResult<void>> Channel::log_in() {
     const messages::SaslAuthenticateRequest request{.auth_bytes = wire::Blob(as_bytes(**step))};
     const auto response = co_await login_call<messages::SaslAuthenticateResponse>(request, 0, frame);
     if (!response) co_return std::unexpected(response.error());
-    if (response->error_code != 0)
-      co_return login_failed(response->error_message.value_or("Authentication failed").view());
+    if (response->error_code != 0) {
+      const auto failed = login_failed(response->error_message.value_or("Authentication failed").view());
+      // With this code, the server could not check the credentials: its LDAP directory is down.
+      if (response->error_code != api::wire_code(api::ErrorCode::network_exception)) co_return failed;
+      if (options_.security.log != nullptr) options_.security.log->report(address_, failure_text_, reactor_->now());
+      co_return std::unexpected(LinkError::unreachable);
+    }
     challenge = as_text(response->auth_bytes.view());
     const std::int64_t lifetime_ms = std::min(response->session_lifetime_ms, session_ms_max);
     renew_at_ = lifetime_ms > 0 ? sent + renewal_delay(lifetime_ms, *login, reactor_->random()) : Instant::never();

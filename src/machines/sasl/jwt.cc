@@ -191,11 +191,11 @@ Result<Identity> check_claims(std::string_view token, const ClaimRules& rules, W
   const Result<WallTime> expires = check_times(claims, rules.clock_skew_ms, now);
   if (!expires) return std::unexpected(expires.error());
   if (const std::string issuer = string_member(claims, "iss"); !rules.issuer.empty() && issuer != rules.issuer)
-    return failure(fmt::format("the token's issuer {} is not sasl.oauthbearer.expected.issuer", excerpt(issuer)));
+    return failure(fmt::format("the token's issuer {} is not {}", excerpt(issuer), rules.issuer_key));
   const auto audiences = strings_member(claims, "aud");
   if (!rules.audiences.empty() && std::ranges::find_first_of(audiences, rules.audiences) == audiences.end()) {
-    return failure(fmt::format("the token's audience {} is not in sasl.oauthbearer.expected.audience",
-                               excerpt(audiences.empty() ? "" : audiences[0])));
+    return failure(fmt::format("the token's audience {} is not in {}", excerpt(audiences.empty() ? "" : audiences[0]),
+                               rules.audience_key));
   }
   const auto granted = strings_member(claims, rules.scope_claim);
   for (const std::string& scope : rules.scopes)

@@ -38,6 +38,9 @@ struct ClaimRules {
   std::string subject_claim = "sub";
   std::string scope_claim = "scope";
   std::int64_t clock_skew_ms = 0;
+  // For messages.
+  std::string_view issuer_key = "sasl.oauthbearer.expected.issuer";
+  std::string_view audience_key = "sasl.oauthbearer.expected.audience";
 };
 
 // Does not look at the signature.

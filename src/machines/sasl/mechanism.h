@@ -32,6 +32,7 @@ struct Rejection {
   std::string reason;                  // for the log
   std::string message;                 // for the client; if empty, it learns only that its credentials are invalid
   bool needs_acknowledgement = false;  // the message goes out as a challenge first (RFC 7628, 3.2.2)
+  bool is_transient = false;           // the credentials could not be checked, so the client should try again
 };
 
 inline std::unexpected<Rejection> reject(std::string reason, std::string message = {}) {

@@ -49,10 +49,11 @@ Answer challenge_response(RequestContext& context, std::string_view message, std
   return encoded(response, context);
 }
 
-Answer failure_response(RequestContext& context, const std::string& message) {
+Answer failure_response(RequestContext& context, const std::string& message,
+                        api::ErrorCode code = api::ErrorCode::sasl_authentication_failed) {
   if (is_raw(context)) return then_close();
   messages::SaslAuthenticateResponse response;
-  response.error_code = api::wire_code(api::ErrorCode::sasl_authentication_failed);
+  response.error_code = api::wire_code(code);
   response.error_message = wire::Text(message);
   return then_close(encoded(response, context));
 }
@@ -140,6 +141,9 @@ Login::Outcome Login::reject(RequestContext& context, sasl::Rejection rejection)
     announced_error_ = rejection.message;
     return {challenge_response(context, rejection.message, 0), std::move(complaint)};
   }
+  // Clients give up after SASL_AUTHENTICATION_FAILED, and services take it for a deleted user.
+  if (rejection.is_transient)
+    return {failure_response(context, rejection.message, api::ErrorCode::network_exception), std::move(complaint)};
   if (rejection.message.empty()) {
     rejection.message = fmt::format("Authentication failed during {} due to invalid credentials with SASL mechanism {}",
                                     has_succeeded() ? "re-authentication" : "authentication", mechanism);
