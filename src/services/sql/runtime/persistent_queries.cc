@@ -59,7 +59,8 @@ void PersistentQueries::reconcile() {
   if (!is_active_) return;
   const LogStatePtr state = commands_.state();
   std::set<std::string> wanted;
-  for (const auto& [id, query] : state->engine.queries()) {
+  for (auto [id, query] : state->engine.queries()) {
+    query.paused = query.paused || (holds_.contains(id) && !holds_.at(id).empty());
     std::shared_ptr<QuerySupervisor>& supervisor = supervisors_[*wanted.insert(application_id(settings_, query)).first];
     if (supervisor) {
       supervisor->update(query);
@@ -72,6 +73,11 @@ void PersistentQueries::reconcile() {
   for (const auto& [id, supervisor] : supervisors_)
     if (!wanted.contains(id)) supervisor->terminate();
   std::erase_if(supervisors_, [](const auto& entry) { return entry.second->is_finished(); });
+}
+
+void PersistentQueries::hold(const std::string& query_id, const std::string& reason) {
+  if (const std::lock_guard lock(mutex_); std::exchange(holds_[query_id], reason) == reason) return;
+  reconcile();
 }
 
 void PersistentQueries::settle() {

@@ -24,6 +24,9 @@ class PersistentQueries {
   void reconcile();
   // Also waits, for a limited time, until terminated and replaced queries have stopped here.
   void settle();
+  // Pauses a query on this server and shows the reason in its status, until a call with an empty reason. RESUME does
+  // not end it. It may precede the query's start, and ends with the query. Does not block.
+  void hold(const std::string& query_id, const std::string& reason);
 
   // Null unless this version of the query runs here.
   RunningQueryPtr running(const PersistentQuery& query) const;
@@ -41,6 +44,7 @@ class PersistentQueries {
   std::shared_ptr<streams::MemoryPool> memory_;
   mutable std::mutex mutex_;
   std::map<std::string, std::shared_ptr<QuerySupervisor>> supervisors_;  // by application id
+  std::map<std::string, std::string> holds_;                             // reasons by query id
   bool is_active_ = false;
   StopSignal stopped_;
   Thread starter_;
