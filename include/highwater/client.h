@@ -115,12 +115,23 @@ struct Record {
   std::optional<std::int64_t> timestamp = {};  // nothing: now
 };
 
+// A place in a partition that is safe to store: the id tells a topic from a later one with the same name.
+struct Position {
+  std::string topic_id = {};  // as TopicFacts::id. Empty: unknown, so the topic's current id is adopted
+  std::int64_t offset = 0;
+
+  bool operator==(const Position&) const = default;
+};
+
 // A member of a group, as its consumer knows it: whose offsets a transaction takes along.
 struct Membership {
   std::string group = {};
   std::string member = {};  // empty: partitions are assigned by the program
   std::int32_t generation = -1;
   std::string instance = {};  // empty: no static member
+  // The topic that each partition's offsets refer to, and the highest offset that can stem from it. With these,
+  // Producer::send_offsets() fails for offsets of a topic that has been deleted; the transaction must then be aborted.
+  std::map<Partition, Position> limits = {};
 };
 
 // Where a record was written.
@@ -277,14 +288,6 @@ struct Assignor {
   std::function<void(const Assignment&, std::int32_t generation)> on_assignment = {};
 };
 
-// A place in a partition that is safe to store: the id tells a topic from a later one with the same name.
-struct Position {
-  std::string topic_id = {};  // as TopicFacts::id. Empty: unknown, so the topic's current id is adopted
-  std::int64_t offset = 0;
-
-  bool operator==(const Position&) const = default;
-};
-
 // A change outside the program, after which reading cannot simply continue.
 struct TopicEvent {
   enum class Kind : std::uint8_t {
@@ -293,7 +296,7 @@ struct TopicEvent {
     partitions_added,  // `partition.index` is the first new one. Default: a group assigns them; assign() does not
     offset_missing,    // the group has no offset: it is new, expired or was deleted. Default: auto.offset.reset
     records_removed,   // retention or a deletion has passed the position. Default: auto.offset.reset
-    log_truncated,     // the partition ends before the position. Default: auto.offset.reset
+    log_truncated,     // the log ends or diverges before the position. Default: there, or auto.offset.reset
   };
 
   Kind kind = Kind::deleted;
@@ -306,7 +309,9 @@ struct TopicEvent {
 
 // Called within poll(), once per partition (partitions_added: per topic), after the records before the change and
 // before any record after it. Unless it calls seek(), the default of the event applies. If it returns an error, poll()
-// returns that error, and the partition gives no records until seek().
+// returns that error, and the partition gives no records until seek(). During the call, position() and topic_id() are
+// still the old ones, but seek() refers to the new topic. `deleted`, and `recreated` for a partition that the new topic
+// lacks, may come just after the group has revoked the partition.
 using OnTopicEvent = std::function<Result<void>(const TopicEvent&)>;
 
 // Where an offset is looked for: at a timestamp, or at one of the ends.
@@ -330,7 +335,8 @@ inline constexpr std::int64_t earliest = -2;
 //   session.timeout.ms (45000), heartbeat.interval.ms (3000)
 //   isolation.level         read_committed leaves out what transactions did not commit (read_uncommitted)
 //   client.rack             brokers may then name a replica nearby to read from
-//   fetch.min.bytes (1), fetch.max.wait.ms (500), fetch.max.bytes (52428800), max.partition.fetch.bytes (1048576)
+//   fetch.min.bytes (1), fetch.max.bytes (52428800), max.partition.fetch.bytes (1048576)
+//   fetch.max.wait.ms       500. If it is not set and fetch.min.bytes is 1, it grows while no records come
 //
 // With enable.auto.commit, a record counts as done when poll() is called again: what a program was working on when it
 // died, another member gets once more.
@@ -380,7 +386,7 @@ class Consumer {
   void on_topic_event(OnTopicEvent listener);
 
   // Commits where the group goes on: behind the records that poll() has given, or at these offsets (of the record to
-  // read next).
+  // read next). Offsets of a topic that has been deleted are dropped, as the group's other offsets of it are.
   Result<void> commit();
   Result<void> commit(const Offsets& offsets);
   // The same without waiting. Commits take effect in order and are retried; rebalances and close() wait for them.

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "foundation/base/ids.h"
+#include "foundation/base/uuid.h"
 
 namespace highwater::client {
 
@@ -30,6 +31,7 @@ struct OffsetToCommit {
   Offset offset = no_offset;  // of the record to read next
   std::string metadata;
   Epoch leader_epoch = no_epoch;  // of the last record consumed (KIP-320)
+  Uuid topic_id = {};             // of the topic that the offset refers to; zero: whichever has the name
 };
 
 }  // namespace highwater::client
