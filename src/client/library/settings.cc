@@ -98,6 +98,8 @@ Result<ProducerSettings> read_producer_settings(const Config& config) {
   Reader reader(config);
   ProducerSettings settings{.cluster = read_cluster(reader)};
   client::read_producer(reader, settings.producer);
+  if (!reader.flag("allow.auto.create.topics", "true"))
+    settings.cluster.auto_create = client::ClusterOptions::Creation::forbidden;
   // Programs rely on this; the tools count as Java does.
   settings.producer.limits.limits_payload_only = true;
   const std::string partitioner = reader.word("partitioner.class", "");
