@@ -4,7 +4,8 @@
 //   application.id              names the group, the internal topics and the state directory (required)
 //   processing.guarantee        at_least_once (default) or exactly_once_v2
 //   state.dir                   one per instance (./highwater-state)
-//   num.stream.threads (1), num.standby.replicas (0), replication.factor (-1: the brokers' default)
+//   num.stream.threads          workers, each a member of the group; an idle one holds no thread (1)
+//   num.standby.replicas (0), replication.factor (-1: the brokers' default)
 //   commit.interval.ms          1000, or 100 with exactly-once
 //   statestore.cache.max.bytes  the write cache (33554432); with 0, aggregates emit every update
 //   application.server          this instance's address, returned by locate()
@@ -15,10 +16,13 @@
 // of the internal topics. auto.offset.reset defaults to earliest.
 #pragma once
 
+#include <highwater/runtime.h>
 #include <highwater/streams/graph.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +40,14 @@ struct ApplicationOptions {
   std::shared_ptr<MemoryPool> memory = {};  // default: a pool of its own
   bool starts_paused = false;
   kafka::Offsets start_offsets = {};  // for inputs without a committed offset, instead of auto.offset.reset
+  // The same with topic ids. A topic that has another id is read from its start.
+  std::map<kafka::Partition, kafka::Position> start_positions = {};
+  std::optional<kafka::Runtime> runtime = {};  // for its tasks and clients; default: one of its own
+  // These two are called on any thread, and must neither wait nor use the application.
+  // After a change of Status::state or Status::error.
+  std::function<void()> on_change = {};
+  // When it continues although records were or may be skipped or repeated. Default: a line on stderr.
+  std::function<void(const std::string&)> on_warning = {};
 };
 
 enum class State : std::uint8_t { rebalancing, restoring, running, paused, failed, closed };
@@ -44,7 +56,7 @@ struct InputStatus {
   kafka::Partition partition = {};
   std::int64_t position = -1;  // the next offset to process; -1 if unknown
   std::int64_t committed = -1;
-  std::int64_t end = -1;  // refreshed every second
+  std::int64_t end = -1;  // as of the last fetch
 };
 
 struct TaskStatus {
@@ -59,7 +71,7 @@ struct TaskStatus {
 
 struct Status {
   State state = State::rebalancing;
-  std::optional<Error> error = {};  // why it failed, or what it is recovering from
+  std::optional<Error> error = {};  // why it has failed, or cannot progress now
   std::vector<TaskStatus> tasks = {};
   std::int64_t lag = 0;  // of all inputs of this instance
   // Counters of records since the start.
@@ -70,6 +82,10 @@ struct Status {
   std::uint64_t restored = 0;
   std::uint64_t commits = 0;
   std::uint64_t cache_bytes = 0;
+  std::uint64_t retries = 0;                            // restarts of a worker after a transient error
+  std::string last_error = {};                          // kept after a recovery
+  std::optional<std::int64_t> last_error_time = {};     // ms since 1970
+  std::optional<std::int64_t> last_progress_time = {};  // of the last commit of input records, or restored record
 };
 
 // Which instances have a partition of a store, by their application.server.
@@ -84,14 +100,16 @@ class ApplicationBody;
 
 class Application {
  public:
-  // Copies the graph, checks its topics, creates the internal ones and starts the threads.
+  // Copies the graph, checks its topics, creates the internal ones and starts the workers.
   static Result<Application> start(const Graph& graph, const Config& config, ApplicationOptions options = {});
   // Starts, and closes on SIGINT or SIGTERM.
   static Result<void> run(const Graph& graph, const Config& config, ApplicationOptions options = {});
   // For a closed application: deletes this instance's state directory.
   static Result<void> delete_local_state(const Config& config);
-  // After all instances are closed: deletes the graph's internal topics and the group.
+  // After all instances are closed: deletes the graph's internal topics, the group, and the positions that this
+  // instance has kept. Call delete_local_state() for the other instances.
   static Result<void> delete_cluster_state(const Graph& graph, const Config& config);
+  static Result<void> delete_cluster_state(const Graph& graph, const Config& config, const kafka::Runtime& runtime);
 
   Application(Application&&) noexcept;
   Application& operator=(Application&&) noexcept;

@@ -1,5 +1,5 @@
 // The operators and stores of one subtopology for one partition. A task does no network I/O and reads no clock: the
-// runtime or the test driver feeds it and implements TaskHost. After error() is set, it must be discarded.
+// runtime or the local executor feeds it and implements TaskHost. After error() is set, it must be discarded.
 #pragma once
 
 #include <cstdint>

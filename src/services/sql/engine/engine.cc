@@ -282,7 +282,9 @@ SqlResult<Applied> Engine::control_queries(const Statement& statement) {
   }
   const bool paused = statement.kind == StatementKind::pause;
   for (auto& entry : queries_) {
-    if (selected(entry)) entry.second.paused = paused;
+    if (!selected(entry)) continue;
+    entry.second.paused = paused;
+    if (!paused) ++entry.second.resumes;
   }
   return Applied{paused ? "Query paused." : "Query resumed."};
 }

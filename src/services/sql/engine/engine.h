@@ -41,7 +41,8 @@ struct PersistentQuery {
   std::shared_ptr<const Plan> plan;  // a different one after CREATE OR REPLACE
   std::uint64_t sequence = 0;        // of the command that first created it; tells apart two uses of one QUERY_ID
   bool paused = false;
-  std::string creator;  // Command::user of its current statement
+  std::uint64_t resumes = 0;  // each RESUME also restarts a query that has failed
+  std::string creator;        // Command::user of its current statement
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;

@@ -1,4 +1,4 @@
-// Builds the operators of a plan. The caller runs the graph with streams::Application or streams::TestDriver.
+// Builds the operators of a plan. The caller runs the graph with streams::Application or streams::LocalExecutor.
 // Building contacts neither the cluster nor the registry.
 #pragma once
 

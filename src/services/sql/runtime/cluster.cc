@@ -41,15 +41,21 @@ SqlResult<void> require(const services::User& user, api::AclOperation operation,
   return std::unexpected(Error{ErrorKind::denied, services::denial_message(user, permission)});
 }
 
+kafka::Partitions all_partitions(const std::string& topic, std::int64_t count) {
+  kafka::Partitions partitions;
+  for (std::int32_t index = 0; index < count; ++index) partitions.insert({topic, index});
+  return partitions;
+}
+
 kafka::Record as_record(const InsertedRecord& record) {
   return {.topic = record.topic, .key = record.key, .value = record.value, .timestamp = record.timestamp};
 }
 
-SqlResult<ClientsPtr> Clients::open(kafka::Config config) {
+SqlResult<ClientsPtr> Clients::open(kafka::Config config, const kafka::Runtime& runtime) {
   config.insert({{"default.api.timeout.ms", "15000"}, {"max.block.ms", "15000"}, {"linger.ms", "1"}});
-  auto admin = kafka::Admin::open(config);
+  auto admin = kafka::Admin::open(config, runtime);
   if (!admin) return cluster_error("Cannot create a client", admin.error());
-  return std::make_shared<Clients>(std::move(config), std::move(*admin));
+  return std::make_shared<Clients>(std::move(config), runtime, std::move(*admin));
 }
 
 SqlResult<ProducerPtr> Clients::producer_for(const std::string& topic) {
@@ -59,7 +65,7 @@ SqlResult<ProducerPtr> Clients::producer_for(const std::string& topic) {
   ProducerPtr replaced;  // closed after the lock is released
   const std::lock_guard lock(mutex_);
   if (!producer_ || produced_.emplace(topic, identity).first->second != identity) {
-    auto opened = kafka::Producer::open(config_);
+    auto opened = kafka::Producer::open(config_, runtime_);
     if (!opened) return cluster_error("Cannot create a producer", opened.error());
     const auto close = [](kafka::Producer* producer) {
       producer->close(kafka::Milliseconds(1000));
@@ -74,9 +80,19 @@ SqlResult<ProducerPtr> Clients::producer_for(const std::string& topic) {
 SqlResult<kafka::Partitions> Clients::partitions_of(const std::string& topic) {
   const auto facts = admin_.describe_topic(topic);
   if (!facts) return cluster_error(fmt::format("Cannot read topic '{}'", topic), facts.error());
-  kafka::Partitions partitions;
-  for (std::int32_t index = 0; index < std::ssize(facts->partitions); ++index) partitions.insert({topic, index});
-  return partitions;
+  return all_partitions(topic, std::ssize(facts->partitions));
+}
+
+// The id is read first, so that a topic which is replaced meanwhile counts as recreated.
+SqlResult<std::map<kafka::Partition, kafka::Position>> Clients::end_of(const std::string& topic) {
+  const auto facts = admin_.describe_topic(topic);
+  if (!facts) return cluster_error(fmt::format("Cannot read topic '{}'", topic), facts.error());
+  HW_ASSIGN(kafka::Consumer consumer, open_consumer());
+  const auto ends = consumer.offsets_for(all_partitions(topic, std::ssize(facts->partitions)), kafka::latest);
+  if (!ends) return cluster_error(fmt::format("Cannot find the end of topic '{}'", topic), ends.error());
+  std::map<kafka::Partition, kafka::Position> positions;
+  for (const auto& [partition, offset] : *ends) positions[partition] = {facts->id, offset};
+  return positions;
 }
 
 SqlResult<kafka::Consumer> Clients::open_consumer() const {
@@ -87,7 +103,7 @@ SqlResult<kafka::Consumer> Clients::open_consumer() const {
               {"fetch.max.bytes", "2097152"},
               {"max.poll.records", "5000"},
               {"fetch.max.wait.ms", "100"}});
-  auto consumer = kafka::Consumer::open(own);
+  auto consumer = kafka::Consumer::open(own, runtime_);
   if (!consumer) return cluster_error("Cannot create a consumer", consumer.error());
   return std::move(*consumer);
 }
@@ -101,7 +117,7 @@ SqlResult<ClientsPtr> ClientCache::of(const services::User& user) {
           std::ranges::min_element(entries_, {}, [](const auto& entry) { return entry.second.last_use; });
       evicted = entries_.extract(oldest).mapped().clients;
     }
-    HW_ASSIGN(ClientsPtr clients, Clients::open(user.client_config(config_)));
+    HW_ASSIGN(ClientsPtr clients, Clients::open(user.client_config(config_), runtime_));
     entries_[user.id()].clients = std::move(clients);
   }
   Entry& entry = entries_[user.id()];

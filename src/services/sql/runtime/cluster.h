@@ -1,6 +1,8 @@
 // Access to the cluster with one user's credentials. Thread-safe, except for ClusterEnvironment; calls block.
 #pragma once
 
+#include <highwater/runtime.h>
+
 #include <map>
 #include <memory>
 #include <mutex>
@@ -17,24 +19,31 @@ namespace highwater::sql {
 std::unexpected<Error> cluster_error(std::string_view context, const kafka::Error& error);
 bool is_unknown_topic(const kafka::Error& error);
 SqlResult<void> require(const services::User& user, api::AclOperation operation, std::string_view topic);
+kafka::Partitions all_partitions(const std::string& topic, std::int64_t count);
 kafka::Record as_record(const InsertedRecord& record);
 
 using ProducerPtr = std::shared_ptr<kafka::Producer>;
 
 class Clients {
  public:
-  static SqlResult<std::shared_ptr<Clients>> open(kafka::Config config);
-  Clients(kafka::Config config, kafka::Admin admin) : config_(std::move(config)), admin_(std::move(admin)) {}
+  static SqlResult<std::shared_ptr<Clients>> open(kafka::Config config, const kafka::Runtime& runtime);
+  Clients(kafka::Config config, kafka::Runtime runtime, kafka::Admin admin)
+      : config_(std::move(config)), runtime_(std::move(runtime)), admin_(std::move(admin)) {}
+
+  const kafka::Runtime& runtime() const { return runtime_; }
 
   kafka::Admin& admin() { return admin_; }
   // Fails if the topic does not exist. If it was replaced, the result is a new producer that knows its partitions.
   SqlResult<ProducerPtr> producer_for(const std::string& topic);
   SqlResult<kafka::Partitions> partitions_of(const std::string& topic);
+  // Where the committed records of its partitions end.
+  SqlResult<std::map<kafka::Partition, kafka::Position>> end_of(const std::string& topic);
   // A consumer of committed records, without a group.
   SqlResult<kafka::Consumer> open_consumer() const;
 
  private:
   kafka::Config config_;
+  kafka::Runtime runtime_;
   kafka::Admin admin_;
   std::mutex mutex_;
   ProducerPtr producer_;
@@ -45,7 +54,8 @@ using ClientsPtr = std::shared_ptr<Clients>;
 // Keeps the clients of the most recent users.
 class ClientCache {
  public:
-  explicit ClientCache(kafka::Config config) : config_(std::move(config)) {}
+  ClientCache(kafka::Config config, kafka::Runtime runtime)
+      : config_(std::move(config)), runtime_(std::move(runtime)) {}
   SqlResult<ClientsPtr> of(const services::User& user);
 
  private:
@@ -55,6 +65,7 @@ class ClientCache {
   };
 
   kafka::Config config_;
+  kafka::Runtime runtime_;
   std::mutex mutex_;
   std::map<std::string, Entry> entries_;
   std::uint64_t uses_ = 0;

@@ -18,16 +18,16 @@ std::string encode(const Submission& submission, const std::string& request) {
   Json json = submission.command.to_json();
   json.add("request", request);
   Json& offsets = json.add("startOffsets", Json::array());
-  for (const auto& [partition, offset] : submission.start_offsets)
-    offsets.push(Json::array({partition.topic, partition.index, offset}));
+  for (const auto& [partition, position] : submission.start_offsets)
+    offsets.push(Json::array({partition.topic, partition.index, position.offset, position.topic_id}));
   return json.dump();
 }
 
-std::shared_ptr<const kafka::Offsets> decode_offsets(const Json& list) {
-  auto offsets = std::make_shared<kafka::Offsets>();
+std::shared_ptr<const StartPositions> decode_offsets(const Json& list) {
+  auto offsets = std::make_shared<StartPositions>();
   for (const Json& entry : list.items()) {
     const auto index = static_cast<std::int32_t>(entry.at(1).as_int().value_or(0));
-    (*offsets)[{entry.at(0).text(), index}] = entry.at(2).as_int().value_or(0);
+    (*offsets)[{entry.at(0).text(), index}] = {entry.at(3).text(), entry.at(2).as_int().value_or(0)};
   }
   return offsets;
 }

@@ -16,10 +16,12 @@
 
 namespace highwater::sql {
 
+using StartPositions = std::map<kafka::Partition, kafka::Position>;
+
 struct LogState {
   Engine engine;
   // By query id: where the inputs ended when a query with auto.offset.reset=latest was created.
-  std::map<std::string, std::shared_ptr<const kafka::Offsets>> start_offsets;
+  std::map<std::string, std::shared_ptr<const StartPositions>> start_offsets;
   std::int64_t sequence = -1;  // the offset of the last command
 };
 using LogStatePtr = std::shared_ptr<const LogState>;
@@ -27,7 +29,7 @@ using LogStatePtr = std::shared_ptr<const LogState>;
 struct Submission {
   std::string id;  // "stream/`ORDERS`/create"
   Command command;
-  kafka::Offsets start_offsets;
+  StartPositions start_offsets;
 };
 
 struct CommandOutcome {

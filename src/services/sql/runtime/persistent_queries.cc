@@ -67,7 +67,8 @@ void PersistentQueries::reconcile() {
       continue;
     }
     supervisor = std::make_shared<QuerySupervisor>(
-        settings_, query, streams::ApplicationOptions{.memory = memory_, .start_offsets = *state->start_offsets.at(id)},
+        settings_, query,
+        streams::ApplicationOptions{.memory = memory_, .start_positions = *state->start_offsets.at(id)},
         processing_log_.for_query(id), log_);
   }
   for (const auto& [id, supervisor] : supervisors_)

@@ -1,6 +1,6 @@
 #include "services/sql/runtime/push_query.h"
 
-#include <highwater/streams/test_driver.h>
+#include <highwater/streams/local_executor.h>
 
 #include <algorithm>
 #include <utility>
@@ -90,7 +90,7 @@ SqlResult<void> run_push_query(const Plan& plan, TopicReader& reader, const Exec
   bool continues = true;
   const auto consume = [&](const PushedRow& row) { continues = continues && sink.add(row); };
   HW_ASSIGN(const Topology topology, push_topology(plan, consume, context));
-  auto driver = streams::TestDriver::open(topology.graph, topology.on_error);
+  auto driver = streams::LocalExecutor::open(topology.graph, topology.on_error);
   if (!driver) return invalid(driver.error().text);
   StateShare share(budget);
   streams::Result<void> processed;

@@ -65,19 +65,15 @@ SqlResult<void> check_permissions(const Session& session, const Command& command
 }
 
 // So that a query sees every record that is written after its statement has returned, however late it starts.
-SqlResult<kafka::Offsets> start_offsets(Clients& clients, const PersistentQuery& query) {
-  kafka::Partitions partitions;
+SqlResult<StartPositions> start_offsets(Clients& clients, const PersistentQuery& query) {
+  StartPositions ends;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     if (query.kind == PersistentQuery::Kind::source_table || reads_from_beginning(*source, query.properties)) continue;
-    HW_ASSIGN(kafka::Partitions found, clients.partitions_of(source->topic));
-    partitions.merge(found);
+    HW_ASSIGN(StartPositions found, clients.end_of(source->topic));
+    ends.merge(found);
   }
-  if (partitions.empty()) return {};
-  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
-  auto ends = consumer.offsets_for(partitions, kafka::latest);
-  if (!ends) return cluster_error("Cannot find the end of the query's input", ends.error());
-  std::erase_if(*ends, [](const auto& entry) { return entry.second == 0; });
-  return std::move(*ends);
+  std::erase_if(ends, [](const auto& entry) { return entry.second.offset == 0; });
+  return ends;
 }
 
 Json status_entity(const Statement& statement, const Applied& applied, const std::string& query_id,

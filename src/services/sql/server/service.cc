@@ -28,8 +28,8 @@ class SqlService final : public services::Service {
     ServerSettings settings = ServerSettings::read(context);
     kafka::Config impatient = settings.client;
     impatient["default.api.timeout.ms"] = impatient["request.timeout.ms"] = "3000";
-    const SqlResult<ClientsPtr> own = Clients::open(settings.client);
-    const SqlResult<ClientsPtr> probe = own ? Clients::open(impatient) : own;
+    const SqlResult<ClientsPtr> own = Clients::open(settings.client, settings.runtime);
+    const SqlResult<ClientsPtr> probe = own ? Clients::open(impatient, settings.runtime) : own;
     if (!probe) return failure(probe.error().text);
     auto service = std::make_unique<SqlService>(std::move(settings), *own, *probe, context);
     Backend& backend = service->backend_;

@@ -24,7 +24,7 @@ SqlResult<std::span<const Json::Member>> scalars_of(const Json& body, std::strin
 
 Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, const services::Context& context)
     : settings(std::move(read_settings)),
-      clients(settings.client),
+      clients(settings.client, settings.runtime),
       registry(settings.registry),
       peers(context.peer_client_options()),
       connect(settings.connect),

@@ -126,7 +126,7 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
   HW_TRY(backend.processing_log.ensure_topic());
   const std::string text = processing_log_statement(log.stream, log.topic);
   HW_ASSIGN(const Statement statement, parse_statement({text}));
-  HW_ASSIGN(const ClientsPtr own, Clients::open(backend.settings.client));
+  HW_ASSIGN(const ClientsPtr own, Clients::open(backend.settings.client, backend.settings.runtime));
   ClusterEnvironment environment(own->admin(), nullptr);
   HW_TRY(backend.commands.submit([&](const Engine& engine) -> SqlResult<Submission> {
     HW_ASSIGN(Command command, engine.prepare(statement, {}, environment));

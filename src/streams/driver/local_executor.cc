@@ -1,5 +1,5 @@
-// The TestDriver: one task per subtopology, connected by queues.
-#include <highwater/streams/test_driver.h>
+// The LocalExecutor: one task per subtopology, connected by queues.
+#include <highwater/streams/local_executor.h>
 
 #include <deque>
 #include <map>
@@ -9,9 +9,10 @@
 
 namespace highwater::streams {
 
-class TestDriverBody final : public TaskHost {
+class LocalExecutorBody final : public TaskHost {
  public:
-  TestDriverBody(Plan plan, const ErrorHandler& on_error) : plan_(std::move(plan)), topics_(plan_.graph.topics.size()) {
+  LocalExecutorBody(Plan plan, const ErrorHandler& on_error)
+      : plan_(std::move(plan)), topics_(plan_.graph.topics.size()) {
     for (const auto& [index, part] : plan_.subtopologies) {
       Task& task = tasks_.try_emplace(index, plan_, TaskOptions{.subtopology = index, .on_error = on_error}, *this)
                        .first->second;
@@ -126,30 +127,30 @@ class TestDriverBody final : public TaskHost {
   std::size_t trimmed_bytes_ = 0;
 };
 
-TestDriver::TestDriver(std::unique_ptr<TestDriverBody> body) : body_(std::move(body)) {}
-TestDriver::TestDriver(TestDriver&&) noexcept = default;
-TestDriver& TestDriver::operator=(TestDriver&&) noexcept = default;
-TestDriver::~TestDriver() = default;
+LocalExecutor::LocalExecutor(std::unique_ptr<LocalExecutorBody> body) : body_(std::move(body)) {}
+LocalExecutor::LocalExecutor(LocalExecutor&&) noexcept = default;
+LocalExecutor& LocalExecutor::operator=(LocalExecutor&&) noexcept = default;
+LocalExecutor::~LocalExecutor() = default;
 
-Result<TestDriver> TestDriver::open(const Graph& graph, const ErrorHandler& on_error) {
+Result<LocalExecutor> LocalExecutor::open(const Graph& graph, const ErrorHandler& on_error) {
   Result<Plan> plan = Plan::create(graph.body());
   if (!plan) return std::unexpected(plan.error());
-  auto body = std::make_unique<TestDriverBody>(std::move(*plan), on_error);
+  auto body = std::make_unique<LocalExecutorBody>(std::move(*plan), on_error);
   if (const Result<void> started = body->drain(); !started) return std::unexpected(started.error());
-  return TestDriver(std::move(body));
+  return LocalExecutor(std::move(body));
 }
 
-Result<void> TestDriver::pipe(const kafka::Record& record) {
+Result<void> LocalExecutor::pipe(const kafka::Record& record) {
   return body_->pipe({record.topic, record.partition.value_or(0), -1, record.timestamp.value_or(body_->wall_clock()),
                       record.key, record.value, record.headers});
 }
 
-Result<void> TestDriver::pipe_received(const kafka::Received& record) { return body_->pipe(record); }
-Result<void> TestDriver::advance_wall_clock(Milliseconds time) { return body_->advance(time); }
-std::vector<OutputRecord> TestDriver::read(std::string_view topic) { return body_->read(topic); }
-std::size_t TestDriver::trim_state() { return body_->trim_state(); }
+Result<void> LocalExecutor::pipe_received(const kafka::Received& record) { return body_->pipe(record); }
+Result<void> LocalExecutor::advance_wall_clock(Milliseconds time) { return body_->advance(time); }
+std::vector<OutputRecord> LocalExecutor::read(std::string_view topic) { return body_->read(topic); }
+std::size_t LocalExecutor::trim_state() { return body_->trim_state(); }
 
-Result<void> TestDriver::query(std::string_view store, const Query& query, const Visitor& visit) const {
+Result<void> LocalExecutor::query(std::string_view store, const Query& query, const Visitor& visit) const {
   return body_->query(store, query, visit);
 }
 
