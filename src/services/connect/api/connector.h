@@ -1,5 +1,6 @@
-// What a connector implements. Each task has a thread, which creates it, makes all calls and destroys it. After a call
-// returns an error, only the destructor follows. The Config and the context outlive the task.
+// What a connector implements. The calls of a task never overlap, but come from any thread of the runtime's pool. They
+// may block, each in a BlockingScope, but should return instead of waiting for input or for the end of an outage. After
+// an error that is not repeatable, only the destructor follows. The Config and the context outlive the task.
 #pragma once
 
 #include <cstdint>
@@ -29,10 +30,8 @@ class TaskContext {
 
   // True once the task was told to stop and its time to finish is over: give up blocking I/O. Any thread may ask.
   virtual bool is_cancelled() const = 0;
-  // Waits. Returns false, at once, if the task is stopping.
-  virtual bool wait(Milliseconds time) = 0;
-  // To repeat one operation and keep the task's state: shows the reason in the status and waits for the back-off.
-  // Fails if the task is stopping or errors.retry.timeout is over; return that error.
+  // For an operation in the middle of a put() that cannot be repeated as a whole: shows the reason in the status and
+  // waits for the back-off. That holds a thread, so it fails unless the wait is short; return that error.
   virtual TaskResult<> back_off(std::string_view reason, Milliseconds at_least = {}) = 0;
   // Shows in the status why the task makes no progress, without counting as a failure. An empty reason ends that.
   virtual void report_waiting(std::string_view /*reason*/) {}
@@ -50,8 +49,10 @@ class SinkContext : public virtual TaskContext {
   // Reports a record that the target will never accept. Succeeds if errors.tolerance allows skipping it, once it is in
   // the dead letter queue. Otherwise return the error, which names topic, partition and offset.
   virtual TaskResult<> reject(const Record& record, std::string_view reason) = 0;
-  // The next put() continues an open partition at this offset. For sinks that keep their offsets in the target.
-  virtual void seek(const kafka::Partition& partition, std::int64_t offset) = 0;
+  // Within open(): the partition continues there. If its topic was recreated, it continues at the start.
+  virtual void seek(const kafka::Partition& partition, const kafka::Position& position) = 0;
+  // Within put(): the id of the topic that the partition's records come from. Empty while it is unknown.
+  virtual std::string topic_id(const kafka::Partition& partition) const = 0;
 
  protected:
   ~SinkContext() = default;
@@ -62,11 +63,15 @@ class SinkTask {
  public:
   virtual ~SinkTask() = default;
   virtual TaskResult<> open(const kafka::Partitions& /*added*/) { return {}; }
-  // Writes or buffers the records, which may be moved from. An idle task gets an empty call about every 200 ms.
+  // Writes or buffers the records, which may be moved from. There may be none.
   virtual TaskResult<> put(std::span<Record> records) = 0;
+  // The time after which the task needs a put() even without records.
+  virtual Milliseconds idle_limit() const { return Milliseconds::max(); }
   // `offsets` follow the records consumed so far, and are committed next. Either make those records durable, or lower
   // or erase the entries of partitions that still have buffered records.
   virtual TaskResult<> flush(kafka::Offsets& /*offsets*/) { return {}; }
+  // Kafka no longer has the records that are buffered for this partition: make them durable.
+  virtual TaskResult<> drain(const kafka::Partition& /*partition*/) { return {}; }
   // Discard what is buffered for these. A flush() precedes it, unless another task may own them already.
   virtual void close(const kafka::Partitions& /*removed*/) {}
 };
@@ -86,6 +91,7 @@ struct SourceBatch {
   // With transaction.boundary=connector, the Kafka transaction stays open until a batch that is not empty has this.
   bool ends_transaction = false;
   std::optional<std::int64_t> lag_bytes;  // what remains to be read, for the status
+  Milliseconds idle_time{0};              // without data: how long the worker waits before the next poll()
 };
 
 class SourceContext : public virtual TaskContext {
@@ -102,7 +108,7 @@ class SourceContext : public virtual TaskContext {
 class SourceTask {
  public:
   virtual ~SourceTask() = default;
-  // Fills the empty batch with up to about 1 MiB. Without data, it should wait for up to about 200 ms.
+  // Fills the empty batch with up to about 1 MiB. Without data, it sets SourceBatch::idle_time.
   virtual TaskResult<> poll(SourceBatch& batch) = 0;
   // These offsets and the records before them are durable in Kafka.
   virtual TaskResult<> committed(std::span<const SourceOffset> /*offsets*/) { return {}; }
@@ -113,6 +119,12 @@ class SourceTask {
 // -- Registration --
 
 inline constexpr int max_tasks_per_connector = 1000;
+
+// How a sink uses offsets in its target. Offsets repeat in a recreated topic, and differ between partitions.
+struct OffsetUse {
+  std::string_view purpose;  // as in "document ids"; empty if it does not
+  bool orders_keys = false;  // it compares the offsets of records with the same key
+};
 
 struct ConnectorClass {
   std::string_view name;        // the Java class that configurations name
@@ -130,6 +142,10 @@ struct ConnectorClass {
   bool defines_transactions = false;   // a source that sets ends_transaction
   // Optional: checks a source offset that a user wants to set.
   Result<void> (*validate_offset)(const SourceOffset& offset) = nullptr;
+
+  // Optional, for a sink. The worker fails the task when the offsets lose their meaning.
+  OffsetUse (*offset_use)(const Config& config) = nullptr;
+  bool stores_positions = false;  // a sink that keeps them in its target, and checks their topic ids itself
 
   bool is_sink() const { return start_sink != nullptr; }
 };

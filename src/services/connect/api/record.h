@@ -41,11 +41,15 @@ struct TaskError {
   enum class Kind : std::uint8_t {
     fatal,      // the task is FAILED until someone restarts it
     retriable,  // the worker replaces the task after a back-off, and resumes from the last committed offsets
+    // From SinkTask::put(): after a back-off, the same task gets the same records again, and continues where it
+    // stopped. From other calls, as retriable.
+    repeatable,
   };
   Kind kind = Kind::fatal;
   std::string text;
+  Milliseconds retry_after{0};  // the least back-off, if the other system named one
 
-  bool is_retriable() const { return kind == Kind::retriable; }
+  bool is_retriable() const { return kind != Kind::fatal; }
 };
 
 template <class T = void>
@@ -56,6 +60,9 @@ inline std::unexpected<TaskError> fatal(std::string text) {
 }
 inline std::unexpected<TaskError> retriable(std::string text) {
   return std::unexpected(TaskError{TaskError::Kind::retriable, std::move(text)});
+}
+inline std::unexpected<TaskError> repeatable(std::string text, Milliseconds retry_after = {}) {
+  return std::unexpected(TaskError{TaskError::Kind::repeatable, std::move(text), retry_after});
 }
 
 }  // namespace highwater::connect

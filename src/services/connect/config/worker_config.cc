@@ -83,6 +83,7 @@ void read_converters(WorkerConfig& config, Settings& settings) {
 WorkerConfig read_worker_config(services::Context& context) {
   Settings& settings = context.settings();
   WorkerConfig config;
+  config.runtime = context.runtime();
   const bool looks_standalone =
       settings.all().contains("offset.storage.file.filename") && !settings.all().contains("group.id");
   config.is_standalone = context.invoked_as().contains("standalone") ||

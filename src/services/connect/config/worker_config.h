@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "auth/providers/config_providers.h"
@@ -16,6 +17,7 @@ namespace highwater::connect {
 enum class ExactlyOnce : std::uint8_t { disabled, preparing, enabled };
 
 struct WorkerConfig {
+  std::optional<kafka::Runtime> runtime;  // always set; for all clients and tasks
   bool is_standalone = false;
   std::string url;  // at which other workers reach this one
   std::string id;   // its host:port

@@ -40,6 +40,7 @@ std::optional<JobStatus> parse_status(std::string_view text) {
                    .is_retrying = json["retrying"].as_bool().value_or(false),
                    .last_error = json["last_error"].text(),
                    .last_error_ms = json["last_error_ms"].as_int().value_or(0),
+                   .last_progress_ms = json["last_progress_ms"].as_int().value_or(0),
                    .lag = json["lag"].as_int(),
                    .lag_bytes = json["lag_bytes"].as_int()};
 }
@@ -52,18 +53,20 @@ void JobStatus::add_progress_to(Json& object) const {
   if (lag) object.add("lag", *lag);
   if (lag_bytes) object.add("lag_bytes", *lag_bytes);
   if (is_retrying) object.add("retrying", true);
+  if (last_progress_ms != 0) object.add("last_progress_ms", last_progress_ms);
   if (last_error.empty()) return;
   object.add("last_error", last_error);
   object.add("last_error_ms", last_error_ms);
 }
 
-Result<void> StatusStore::start() {
+Result<void> StatusStore::start(std::function<void(const JobId&)> on_change) {
+  on_change_ = std::move(on_change);
   return log_->start(
       [this](std::string_view key, std::optional<std::string_view> value, std::int64_t) { return apply(key, value); });
 }
 
 Result<void> StatusStore::apply(std::string_view key, std::optional<std::string_view> value) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (const std::size_t end = key.find(topic_separator);
       key.starts_with(topic_prefix) && end != std::string_view::npos) {
     const std::string connector(key.substr(end + topic_separator.size()));
@@ -82,6 +85,8 @@ Result<void> StatusStore::apply(std::string_view key, std::optional<std::string_
   if (value && !status && !value->contains("DESTROYED")) return failure("its value is not a status");
   statuses_.erase(*job);
   if (status) statuses_.emplace(*job, std::move(*status));
+  lock.unlock();
+  if (on_change_) on_change_(*job);
   return {};
 }
 

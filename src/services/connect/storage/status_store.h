@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -30,7 +31,8 @@ struct JobStatus {
   bool is_retrying = false;
   std::string last_error;
   std::int64_t last_error_ms = 0;
-  std::optional<std::int64_t> lag;  // records that a sink has yet to write
+  std::int64_t last_progress_ms = 0;  // when records were last delivered; 0 if none were
+  std::optional<std::int64_t> lag;    // records that a sink has yet to write
   std::optional<std::int64_t> lag_bytes;
 
   // Adds those of the additional fields that are set.
@@ -43,7 +45,8 @@ class StatusStore {
   using Statuses = std::map<JobId, JobStatus>;
 
   explicit StatusStore(StateLogPtr log) : log_(std::move(log)) {}
-  Result<void> start();
+  // `on_change` is called on any thread, after the status of a job has been read from the topic.
+  Result<void> start(std::function<void(const JobId&)> on_change = {});
   StateLog& log() const { return *log_; }
 
   std::optional<JobStatus> find(const JobId& job) const;
@@ -62,6 +65,7 @@ class StatusStore {
   mutable std::mutex mutex_;
   Statuses statuses_;
   std::map<std::string, std::set<std::string>> topics_;
+  std::function<void(const JobId&)> on_change_;
   StateLogPtr log_;
 };
 

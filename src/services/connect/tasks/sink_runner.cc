@@ -33,11 +33,14 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return retriable(fmt::format("{} (the records are read again after max.poll.interval.ms)", reason));
   }
 
-  void seek(const kafka::Partition& partition, std::int64_t offset) override {
+  void seek(const kafka::Partition& partition, const kafka::Position& position) override {
+    const std::int64_t offset = position.offset;
     if (!consumer_->seek(partition, offset)) return;
     progress_[partition] = {.safe = offset, .next = offset};
     sought_.insert(partition);
   }
+
+  std::string topic_id(const kafka::Partition& /*partition*/) const override { return {}; }
 
  private:
   struct Progress {
@@ -200,7 +203,11 @@ class SinkRunner final : public TaskRunner, public SinkContext {
       batch_.clear();
     }
     // The records before a bad one are written, so the task stops exactly there.
-    const auto put = task_->put(batch_);
+    auto put = task_->put(batch_);
+    while (!put && put.error().kind == TaskError::Kind::repeatable) {
+      put = back_off(put.error().text, put.error().retry_after);
+      if (put) put = task_->put(batch_);
+    }
     if (put) counters_.written += static_cast<std::int64_t>(batch_.size());
     batch_.clear();
     is_delivering_ = false;

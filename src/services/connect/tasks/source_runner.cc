@@ -119,6 +119,7 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     auto polled = task_->poll(batch_);
     is_polling_ = false;
     if (!polled) return polled;
+    if (batch_.idle_time.count() > 0) wait(std::min(batch_.idle_time, wait_step));
     counters_.read += static_cast<std::int64_t>(batch_.records.size());
     if (batch_.lag_bytes) set_lag({}, batch_.lag_bytes);
     current_topic_.reset();

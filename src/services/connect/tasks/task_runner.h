@@ -60,7 +60,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return spec_.config->files; }
   bool is_cancelled() const override { return is_cancelled_; }
-  bool wait(Milliseconds time) override;
+  bool wait(Milliseconds time);
   TaskResult<> back_off(std::string_view reason, Milliseconds at_least) override;
   void report_waiting(std::string_view reason) override;
   void request_commit() override { next_commit_ms_ = 0; }

@@ -63,7 +63,8 @@ void add_elasticsearch_connectors(std::vector<ConnectorClass>& classes) {
                       .task_class = "io.confluent.connect.elasticsearch.ElasticsearchSinkTask",
                       .keys = bulk_sink_keys(),
                       .validate = validate_bulk_sink,
-                      .start_sink = elasticsearch::start_sink};
+                      .start_sink = elasticsearch::start_sink,
+                      .offset_use = elasticsearch::offset_use};
   classes.push_back(sink);
   sink.name = "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector";
   sink.task_class = "io.aiven.kafka.connect.opensearch.OpensearchSinkTask";

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <set>
 
+#include "foundation/base/try.h"
 #include "http/url.h"
 #include "services/connectors/elasticsearch/documents.h"
 #include "services/connectors/web/target.h"
@@ -45,10 +46,9 @@ class BulkSink final : public SinkTask {
         max_bytes_(static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {}
 
   TaskResult<> put(std::span<Record> records) override {
-    for (const Record& record : records)
-      if (auto added = add(record); !added) return added;
-    while (!pending_.empty())
-      if (auto sent = send_bulk(); !sent) return sent;
+    for (; added_ < records.size(); ++added_) HW_TRY(add(records[added_]));
+    while (!pending_.empty()) HW_TRY(send_bulk());
+    added_ = 0;
     return {};
   }
 
@@ -80,8 +80,7 @@ class BulkSink final : public SinkTask {
                                     .body = body});
       if (response && !web::is_transient(response->status)) return response;
       current_url_ = (current_url_ + 1) % urls_.size();
-      if (!response && failures % urls_.size() != 0) continue;
-      if (auto waited = target_.back_off(response, server); !waited) return std::unexpected(waited.error());
+      if (response || failures == urls_.size()) return web::failure_of(response, server);
     }
   }
 
@@ -152,7 +151,7 @@ class BulkSink final : public SinkTask {
     }
     if (repeated.empty()) return {};
     pending_.insert(pending_.begin(), std::move_iterator(repeated.begin()), std::move_iterator(repeated.end()));
-    return context_.back_off(reason);
+    return repeatable(reason);
   }
 
   const Config& config_;
@@ -164,10 +163,20 @@ class BulkSink final : public SinkTask {
   std::size_t max_actions_;
   std::size_t max_bytes_;
   std::set<std::string> known_indexes_;
+  // A repeated put() continues with these.
+  std::size_t added_ = 0;
   std::deque<Action> pending_;
 };
 
 }  // namespace
+
+OffsetUse offset_use(const Config& config) {
+  const DocumentOptions options = document_options(config);
+  if (!options.ignores_keys && !options.upserts && options.version_header.empty())
+    return {.purpose = "document versions", .orders_keys = true};
+  const bool ignores_keys = options.ignores_keys || !options.topics_ignoring_keys.empty();
+  return {.purpose = ignores_keys && (!options.generates_ids || options.upserts) ? "document ids" : ""};
+}
 
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context) {
   http::ClientOptions options{.connect_timeout = Duration::from_ms(config.integer("connection.timeout.ms")),

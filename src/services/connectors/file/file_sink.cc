@@ -4,7 +4,7 @@
 
 #include <cerrno>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 #include "services/connect/api/value_text.h"
 #include "services/connectors/file/file_tasks.h"
 
@@ -16,20 +16,20 @@ class FileSink final : public SinkTask {
   FileSink(std::string path, SinkContext& context) : path_(std::move(path)), context_(context) {}
 
   TaskResult<> open_file() {
-    auto file = open_allowed_file(context_, path_, O_WRONLY | O_CREAT | O_APPEND);
-    if (!file) return std::unexpected(file.error());
-    file_ = std::move(*file);
+    HW_ASSIGN(file_, open_allowed_file(context_, path_, O_WRONLY | O_CREAT | O_APPEND));
     return {};
   }
 
   TaskResult<> put(std::span<Record> records) override {
     if (records.empty()) return {};
-    lines_.clear();
-    for (const Record& record : records) {
-      append_java_text(lines_, record.value.value, record.value.schema);
-      lines_ += '\n';
+    if (lines_.empty()) {
+      for (const Record& record : records) {
+        append_java_text(lines_, record.value.value, record.value.schema);
+        lines_ += '\n';
+      }
     }
-    return and_then(follow_rotation(), [this] { return append(); });
+    HW_TRY(follow_rotation());
+    return append();
   }
 
   TaskResult<> flush(kafka::Offsets& /*offsets*/) override { return sync(); }
@@ -39,29 +39,29 @@ class FileSink final : public SinkTask {
     struct stat facts{};
     if (::fstat(file_.get(), &facts) != 0) return file_error("write", path_, errno);
     if (facts.st_nlink > 0 && !is_replaced(path_, facts)) return {};
-    return and_then(sync(), [this] { return open_file(); });
+    HW_TRY(sync());
+    return open_file();
   }
 
-  // Continues after a partial write, so that a full disk leaves no broken line.
   TaskResult<> append() {
     is_dirty_ = true;
-    for (std::string_view rest = lines_; !rest.empty();) {
-      if (const ssize_t written = ::write(file_.get(), rest.data(), rest.size()); written >= 0) {
-        rest.remove_prefix(static_cast<std::size_t>(written));
+    for (std::size_t done = 0; done < lines_.size();) {
+      if (const ssize_t written = ::write(file_.get(), lines_.data() + done, lines_.size() - done); written >= 0) {
+        done += static_cast<std::size_t>(written);
         continue;
       }
-      const auto error = file_error("write", path_, errno);
-      auto waited = error.error().is_retriable() ? context_.back_off(error.error().text) : TaskResult<>(error);
-      if (waited) continue;
-      remove_partial_line(std::string_view(lines_).substr(0, lines_.size() - rest.size()));
-      return waited;
+      const TaskError error = file_error("write", path_, errno).error();
+      const std::size_t complete = std::string_view(lines_).substr(0, done).rfind('\n') + 1;
+      remove_partial_line(static_cast<off_t>(done - complete));
+      lines_.erase(0, complete);
+      return error.is_retriable() ? repeatable(error.text) : std::unexpected(error);
     }
+    lines_.clear();
     return {};
   }
 
-  // The next task writes the whole line again. Nothing is removed if another writer has appended since.
-  void remove_partial_line(std::string_view written) {
-    const auto partial = static_cast<off_t>(written.size() - (written.rfind('\n') + 1));
+  // The whole line is written again. Nothing is removed if another writer has appended since.
+  void remove_partial_line(off_t partial) {
     const off_t end = ::lseek(file_.get(), 0, SEEK_CUR);
     if (partial > 0 && end == ::lseek(file_.get(), 0, SEEK_END) && ::ftruncate(file_.get(), end - partial) != 0)
       context_.log().warn("The file {} ends with an incomplete line", path_);
@@ -75,7 +75,7 @@ class FileSink final : public SinkTask {
   std::string path_;
   SinkContext& context_;
   io::Descriptor file_;
-  std::string lines_;
+  std::string lines_;  // of the current put(), until they are written
   bool is_dirty_ = false;
 };
 

@@ -28,7 +28,7 @@ class FileSource final : public SourceTask {
         reported_(position_) {}
 
   TaskResult<> poll(SourceBatch& batch) override {
-    if (!file_.valid()) return open_file();
+    if (!file_.valid()) return open_file(batch);
     take_lines(batch);
     if (batch.records.empty())
       if (auto more = read_more(batch); !more) return more;
@@ -40,12 +40,12 @@ class FileSource final : public SourceTask {
   }
 
  private:
-  TaskResult<> open_file() {
+  TaskResult<> open_file(SourceBatch& batch) {
     auto file = open_allowed_file(context_, path_, O_RDONLY);
     if (!file) return std::unexpected(file.error());
     file_ = std::move(*file);
     context_.report_waiting(file_.valid() ? "" : fmt::format("The file {} does not exist yet", path_));
-    if (!file_.valid()) context_.wait(idle_wait);
+    if (!file_.valid()) batch.idle_time = idle_wait;
     return {};
   }
 
@@ -109,7 +109,7 @@ class FileSource final : public SourceTask {
   TaskResult<> at_end(SourceBatch& batch, const struct stat& facts, std::int64_t read_end) {
     const bool is_truncated = size_ < read_end;
     if (!is_truncated && !is_replaced(path_, facts)) {
-      context_.wait(idle_wait);
+      batch.idle_time = idle_wait;
       return {};
     }
     context_.log().warn("The file {} was {}; reading it from its beginning", path_,
@@ -119,7 +119,7 @@ class FileSource final : public SourceTask {
     buffer_.clear();
     position_ = size_ = 0;
     is_skipping_ = false;
-    return open_file();
+    return open_file(batch);
   }
 
   SourceContext& context_;

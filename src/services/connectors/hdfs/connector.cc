@@ -48,7 +48,8 @@ void add_hdfs_connectors(std::vector<ConnectorClass>& classes) {
                       .task_class = "io.confluent.connect.hdfs.HdfsSinkTask",
                       .keys = hdfs_keys(),
                       .validate = validate_hdfs,
-                      .start_sink = start_hdfs};
+                      .start_sink = start_hdfs,
+                      .stores_positions = true};
   classes.push_back(sink);
   sink.name = "io.confluent.connect.hdfs3.Hdfs3SinkConnector";
   sink.task_class = "io.confluent.connect.hdfs3.Hdfs3SinkTask";

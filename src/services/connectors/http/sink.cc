@@ -1,5 +1,6 @@
 #include "services/connectors/http/sink.h"
 
+#include "foundation/base/try.h"
 #include "http/url.h"
 #include "services/connectors/http/requests.h"
 #include "services/connectors/web/target.h"
@@ -36,16 +37,19 @@ class RequestSink final : public SinkTask {
 
   TaskResult<> put(std::span<Record> records) override {
     const auto max_records = static_cast<std::size_t>(config_.integer("batch.max.size"));
-    while (!records.empty()) {
-      const Record& first = records.front();
+    while (done_ < records.size()) {
+      const std::span<const Record> rest = records.subspan(done_);
+      const Record& first = rest.front();
       const auto url = expand_url(pattern_, first);
       std::size_t count = 1;
-      while (url && !first.value.value.is_null() && count < records.size() && count < max_records &&
-             !records[count].value.value.is_null() && expand_url(pattern_, records[count]).value_or("") == *url)
+      while (url && !first.value.value.is_null() && count < rest.size() && count < max_records &&
+             !rest[count].value.value.is_null() && expand_url(pattern_, rest[count]).value_or("") == *url)
         ++count;
-      if (auto done = handle(records.first(count), url); !done) return done;
-      records = records.subspan(count);
+      const std::size_t end = done_ + count;
+      HW_TRY(handle(rest.first(count), url));
+      done_ = end;
     }
+    done_ = 0;
     return {};
   }
 
@@ -74,8 +78,11 @@ class RequestSink final : public SinkTask {
     if (!blames_record(response->status) && !(response->status == 404 && pattern_.contains("${key}")))
       return fatal(reason);
     if (records.size() == 1) return context_.reject(records.front(), reason);
-    if (auto done = deliver(records.first(records.size() / 2), url); !done) return done;
-    return deliver(records.subspan(records.size() / 2), url);
+    const std::size_t half = records.size() / 2;
+    const std::size_t middle = done_ + half;
+    HW_TRY(deliver(records.first(half), url));
+    done_ = middle;
+    return deliver(records.subspan(half), url);
   }
 
   TaskResult<http::Response> call(http::ClientRequest request) {
@@ -83,9 +90,7 @@ class RequestSink final : public SinkTask {
     const bool uses_tokens = config_.text("auth.type") == "OAUTH2";
     for (int redirects = 0;;) {
       const bool needs_token = uses_tokens && token_.empty();
-      if (needs_token) {
-        if (auto fetched = fetch_token(); !fetched) return std::unexpected(fetched.error());
-      }
+      if (needs_token) HW_TRY(fetch_token());
       request.headers = headers_;
       if (uses_tokens) request.headers.push_back({"Authorization", "Bearer " + token_});
       auto response = target_.send(request);
@@ -98,8 +103,8 @@ class RequestSink final : public SinkTask {
         token_.clear();
       } else if (response && !is_retried(status)) {
         return response;
-      } else if (auto waited = target_.back_off(response, origin); !waited) {
-        return std::unexpected(waited.error());
+      } else {
+        return web::failure_of(response, origin);
       }
     }
   }
@@ -121,18 +126,17 @@ class RequestSink final : public SinkTask {
     } else {
       form += "&client_id=" + id + "&client_secret=" + secret;
     }
-    for (;;) {
-      auto response =
-          target_.send({.method = "POST", .url = config_.text("oauth2.token.url"), .headers = headers, .body = form});
-      if (response) {
-        token_ = Json::parse(response->body).value_or(Json())[config_.text("oauth2.token.property")].text();
-        if (response->ok() && !token_.empty()) return {};
-        response->body.clear();
-        if (!web::is_transient(response->status))
-          return fatal(web::describe("oauth2.token.url", *response) + " and no token");
-      }
-      if (auto waited = target_.back_off(response, "oauth2.token.url"); !waited) return waited;
+    auto response =
+        target_.send({.method = "POST", .url = config_.text("oauth2.token.url"), .headers = headers, .body = form});
+    if (response) {
+      token_ = Json::parse(response->body).value_or(Json())[config_.text("oauth2.token.property")].text();
+      if (response->ok() && !token_.empty()) return {};
+      token_.clear();
+      response->body.clear();
+      if (!web::is_transient(response->status))
+        return fatal(web::describe("oauth2.token.url", *response) + " and no token");
     }
+    return web::failure_of(response, "oauth2.token.url");
   }
 
   const Config& config_;
@@ -142,6 +146,7 @@ class RequestSink final : public SinkTask {
   http::Headers headers_;
   StatusSet retried_;
   std::string token_;
+  std::size_t done_ = 0;  // records of the current put() that a repetition leaves out
 };
 
 }  // namespace

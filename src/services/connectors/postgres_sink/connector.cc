@@ -58,6 +58,12 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
 
 void validate_table_sink(Config& config) { postgres_sink::read_options(config); }
 
+OffsetUse table_offset_use(const Config& config) {
+  Config validated = config;
+  return {.purpose =
+              postgres_sink::read_options(validated).key_mode == postgres_sink::KeyMode::kafka ? "primary keys" : ""};
+}
+
 }  // namespace
 
 void add_postgres_sink_connectors(std::vector<ConnectorClass>& classes) {
@@ -65,12 +71,14 @@ void add_postgres_sink_connectors(std::vector<ConnectorClass>& classes) {
                      .task_class = "io.confluent.connect.jdbc.sink.JdbcSinkTask",
                      .keys = confluent_jdbc_keys(),
                      .validate = validate_table_sink,
-                     .start_sink = postgres_sink::start_sink});
+                     .start_sink = postgres_sink::start_sink,
+                     .offset_use = table_offset_use});
   classes.push_back({.name = "io.debezium.connector.jdbc.JdbcSinkConnector",
                      .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
                      .keys = debezium_jdbc_keys(),
                      .validate = validate_table_sink,
-                     .start_sink = postgres_sink::start_sink});
+                     .start_sink = postgres_sink::start_sink,
+                     .offset_use = table_offset_use});
 }
 
 }  // namespace highwater::connect

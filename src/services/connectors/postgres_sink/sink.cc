@@ -4,6 +4,7 @@
 #include <map>
 #include <vector>
 
+#include "foundation/base/try.h"
 #include "services/connectors/postgres_sink/database.h"
 
 namespace highwater::connect::postgres_sink {
@@ -22,13 +23,17 @@ class TableSink final : public SinkTask {
   TableSink(Options options, SinkContext& context) : options_(std::move(options)), context_(context) {}
 
   TaskResult<> connect() {
-    auto opened = Database::open(options_, context_);
-    if (!opened) return std::unexpected(opened.error());
-    database_ = std::move(*opened);
+    HW_ASSIGN(database_, Database::open(options_, context_));
     return {};
   }
 
   TaskResult<> put(std::span<Record> records) override {
+    if (unwritten_.empty()) HW_TRY(plan(records));
+    return write();
+  }
+
+ private:
+  TaskResult<> plan(std::span<const Record> records) {
     if (planned_.size() > max_statements) {
       database_.reset();
       planned_.clear();
@@ -41,10 +46,10 @@ class TableSink final : public SinkTask {
       if (added) continue;
       if (auto skipped = context_.reject(record, added.error().text); !skipped) return skipped;
     }
-    return write(changes_);
+    unwritten_ = changes_;
+    return {};
   }
 
- private:
   Result<void> add(const Record& record) {
     const Schema* schema = &record.value.schema;
     const Value* row = &record.value.value;
@@ -81,34 +86,30 @@ class TableSink final : public SinkTask {
   }
 
   // Transactions shrink around a refused change and then grow again, so many refusals do not cost quadratic time.
-  TaskResult<> write(std::span<const Change> changes) {
-    for (std::size_t limit = options_.batch_size; !changes.empty();) {
-      const std::size_t count = std::min(limit, changes.size());
-      const auto outcome = write_with_retries(changes.first(count));
-      if (!outcome) return std::unexpected(outcome.error());
-      const std::optional<Refusal>& refusal = *outcome;
+  TaskResult<> write() {
+    for (std::size_t limit = options_.batch_size; !unwritten_.empty();) {
+      const std::size_t count = std::min(limit, unwritten_.size());
+      HW_ASSIGN(const std::optional<Refusal> refusal, write_transaction(unwritten_.first(count)));
       if (!refusal) {
-        changes = changes.subspan(count);
+        unwritten_ = unwritten_.subspan(count);
         limit = std::min(options_.batch_size, 2 * count);
       } else if (count > 1 && refusal->index != 0) {
         limit = refusal->index.value_or(count / 2);
       } else {
-        if (auto skipped = context_.reject(*changes.front().record, refusal->reason); !skipped) return skipped;
-        changes = changes.subspan(1);
+        HW_TRY(context_.reject(*unwritten_.front().record, refusal->reason));
+        unwritten_ = unwritten_.subspan(1);
         limit = std::max<std::size_t>(1, count / 2);
       }
     }
     return {};
   }
 
-  TaskResult<std::optional<Refusal>> write_with_retries(std::span<const Change> changes) {
-    for (;;) {
-      const auto connected = database_ ? TaskResult<>() : connect();
-      auto outcome = database_ ? database_->write(changes, parameters_) : std::unexpected(connected.error());
-      if (outcome || !outcome.error().is_retriable()) return outcome;
-      database_.reset();
-      if (auto waited = context_.back_off(outcome.error().text); !waited) return std::unexpected(waited.error());
-    }
+  TaskResult<std::optional<Refusal>> write_transaction(std::span<const Change> changes) {
+    const auto connected = database_ ? TaskResult<>() : connect();
+    auto outcome = database_ ? database_->write(changes, parameters_) : std::unexpected(connected.error());
+    if (outcome || !outcome.error().is_retriable()) return outcome;
+    database_.reset();
+    return repeatable(outcome.error().text);
   }
 
   Options options_;
@@ -116,6 +117,7 @@ class TableSink final : public SinkTask {
   std::multimap<std::string, Planned> planned_;  // by topic
   std::optional<Database> database_;
   std::vector<Change> changes_;
+  std::span<const Change> unwritten_;  // of changes_; a repeated put() continues with them
   Parameters parameters_;
 };
 

@@ -8,6 +8,11 @@
 #include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
+namespace {
+
+constexpr Milliseconds idle_time{25};
+
+}  // namespace
 
 TaskResult<postgres::Connection> open_replication(const Options& options, const TaskContext& context) {
   postgres::Settings settings = options.connection;
@@ -30,9 +35,12 @@ TaskResult<ChangeStream> ChangeStream::start(const Position& position, const Opt
 TaskResult<std::optional<Position>> ChangeStream::read(SourceBatch& batch) {
   // A batch ends with a transaction if it can.
   for (std::size_t bytes = 0; bytes < (commit_lsn_ == 0 ? batch_bytes / 2 : batch_bytes);) {
-    const auto data = connection_.read_copy(Milliseconds(bytes == 0 ? 200 : 1));
+    // The rest of a transaction is on its way, so it is worth waiting for.
+    const bool is_idle = bytes == 0 && commit_lsn_ == 0;
+    const auto data = connection_.read_copy(Milliseconds(is_idle ? 0 : bytes == 0 ? 200 : 1));
     if (!data) return std::unexpected(data.error());
     if (data->is_end) return retriable("PostgreSQL ended the replication stream");
+    if (data->bytes.empty() && is_idle) batch.idle_time = idle_time;
     if (data->bytes.empty()) break;
     if (bytes == 0) origin_.now_us = wall_clock_us();
     bytes += data->bytes.size() + event_overhead_bytes / 2;

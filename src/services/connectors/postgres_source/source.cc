@@ -52,7 +52,7 @@ class ChangeSource final : public SourceTask {
   TaskResult<> poll(SourceBatch& batch) override {
     if (snapshot_) return poll_snapshot(batch);
     if (options_.snapshot_mode == "initial_only") {
-      context_.wait(Milliseconds(200));
+      batch.idle_time = Milliseconds::max();
       return {};
     }
     if (!stream_) return begin_stream();

@@ -152,8 +152,9 @@ class Bucket final : public storage::Store {
     for (;;) {
       auto response = send(request);
       if (response && !is_worth_repeating(*response)) return response;
+      if (!response && !response.error().is_retriable()) return response;
       const auto waited = response ? context_.back_off(describe_error(*response), web::retry_after(*response))
-                                   : target_.back_off(response, "S3");
+                                   : context_.back_off(response.error().text);
       if (!waited) return std::unexpected(waited.error());
     }
   }

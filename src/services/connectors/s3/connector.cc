@@ -60,7 +60,8 @@ void add_s3_connectors(std::vector<ConnectorClass>& classes) {
                      .task_class = "io.confluent.connect.s3.S3SinkTask",
                      .keys = s3_keys(),
                      .validate = validate_s3,
-                     .start_sink = start_s3});
+                     .start_sink = start_s3,
+                     .stores_positions = true});
 }
 
 }  // namespace highwater::connect

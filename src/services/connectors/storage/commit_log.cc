@@ -12,8 +12,8 @@ namespace {
 
 constexpr int commit_format = 1;
 
-std::string encode_commit(std::span<const Upload> uploads, std::int64_t next_offset) {
-  Json commit = Json::object({{"format", commit_format}, {"next_offset", next_offset}});
+std::string encode_commit(std::span<const Upload> uploads, const kafka::Position& next) {
+  Json commit = Json::object({{"format", commit_format}, {"next_offset", next.offset}, {"topic_id", next.topic_id}});
   Json& files = commit.add("files", Json::array());
   for (const Upload& upload : uploads) {
     Json& parts = files.push(Json::object({{"path", upload.path}, {"id", upload.id}})).add("parts", Json::array());
@@ -52,7 +52,7 @@ TaskResult<std::vector<std::int64_t>> CommitLog::list_numbers() {
   return numbers;
 }
 
-TaskResult<std::optional<std::int64_t>> CommitLog::recover() {
+TaskResult<std::optional<kafka::Position>> CommitLog::recover() {
   const auto numbers = list_numbers();
   if (!numbers) return std::unexpected(numbers.error());
   if (numbers->empty()) return std::nullopt;
@@ -68,16 +68,17 @@ TaskResult<std::optional<std::int64_t>> CommitLog::recover() {
   }
   next_number_ = numbers->back() + 1;
   is_empty_ = false;
-  return next_offset;
+  return kafka::Position{commit["topic_id"].text(), *next_offset};
 }
 
-TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t first_offset, std::int64_t next_offset) {
+TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t first_offset,
+                               const kafka::Position& next) {
   // The first commit needs a predecessor too, to show that it is unfinished.
   if (is_empty_) {
-    if (auto created = create(next_number_ - 1, {}, first_offset); !created) return created;
+    if (auto created = create(next_number_ - 1, {}, {next.topic_id, first_offset}); !created) return created;
     is_empty_ = false;
   }
-  if (auto created = create(next_number_, uploads, next_offset); !created) return created;
+  if (auto created = create(next_number_, uploads, next); !created) return created;
   // The number may have been free only because later commits removed it.
   const auto numbers = list_numbers();
   if (!numbers) return std::unexpected(numbers.error());
@@ -86,8 +87,8 @@ TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t fir
   return finish(uploads, *numbers);
 }
 
-TaskResult<> CommitLog::create(std::int64_t number, std::span<const Upload> uploads, std::int64_t next_offset) {
-  const auto created = store_->create(path_of(number), encode_commit(uploads, next_offset), staging());
+TaskResult<> CommitLog::create(std::int64_t number, std::span<const Upload> uploads, const kafka::Position& next) {
+  const auto created = store_->create(path_of(number), encode_commit(uploads, next), staging());
   if (!created) return std::unexpected(created.error());
   return *created ? TaskResult<>() : overtaken(directory_);
 }

@@ -62,14 +62,15 @@ TaskResult<> commit_letters(MemoryStore& store, CommitLog& log, std::size_t offs
     uploads.push_back({.path = std::string(1, letters[at])});
     REQUIRE(store.append(uploads.back(), letters.substr(at, size), log.staging()));
   }
-  return log.commit(uploads, static_cast<std::int64_t>(offset), static_cast<std::int64_t>(offset + (2 * size)));
+  return log.commit(uploads, static_cast<std::int64_t>(offset), {"id", static_cast<std::int64_t>(offset + (2 * size))});
 }
 
 void copy_letters(MemoryStore& store, std::size_t size) {
   CommitLog log(store, "log");
   const auto start = log.recover();
   if (!start) return;
-  for (auto offset = static_cast<std::size_t>(start->value_or(0)); offset < letters.size(); offset += 2 * size)
+  for (auto offset = static_cast<std::size_t>(start->value_or(kafka::Position()).offset); offset < letters.size();
+       offset += 2 * size)
     if (!commit_letters(store, log, offset, size)) return;
 }
 
@@ -104,7 +105,7 @@ TEST_CASE("published files may be removed, but a lost upload is reported") {
   CommitLog log(store, "log");
   REQUIRE(commit_letters(store, log, 0, 1));
   store.published.clear();
-  CHECK(log.recover().value() == 2);
+  CHECK(log.recover().value() == kafka::Position{"id", 2});
   store.calls_left = 2;
   CHECK(!commit_letters(store, log, 2, 1));
   store.staged.clear();

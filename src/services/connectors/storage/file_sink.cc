@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 
+#include "foundation/base/try.h"
 #include "http/message.h"
 #include "services/connectors/storage/commit_log.h"
 #include "services/connectors/storage/file_encoder.h"
@@ -33,7 +34,9 @@ struct OpenFile {
 struct PartitionFiles {
   CommitLog log;
   std::map<std::string, OpenFile> files;  // by directory
-  std::int64_t next_offset = 0;
+  kafka::Position next;                   // without an id until the topic's is adopted
+  bool has_commit = false;                // also of an earlier task
+  std::int64_t checked_put = 0;           // the last put() whose topic id was compared with `next`
   // Of the open files:
   std::int64_t records = 0;
   std::size_t memory_bytes = 0;
@@ -63,23 +66,36 @@ class FileSink final : public SinkTask {
     for (const kafka::Partition& name : added) {
       CommitLog log(*store_, fmt::format("{}_commits/{}/{}/{}", root_, escape_name(context_.connector_name()),
                                          name.topic, name.index));
-      const auto offset = log.recover();
-      if (!offset) return std::unexpected(offset.error());
-      if (*offset) context_.seek(name, **offset);
-      partitions_.insert_or_assign(name, PartitionFiles{.log = std::move(log), .next_offset = offset->value_or(0)});
+      HW_ASSIGN(const std::optional<kafka::Position> stored, log.recover());
+      if (stored) context_.seek(name, *stored);
+      partitions_.insert_or_assign(name, PartitionFiles{.log = std::move(log),
+                                                        .next = stored.value_or(kafka::Position()),
+                                                        .has_commit = stored.has_value()});
     }
     return {};
   }
 
   TaskResult<> put(std::span<Record> records) override {
     const std::int64_t now_ms = wall_clock_ms();
+    ++puts_;
     for (auto& [name, partition] : partitions_) {
-      if (now_ms < partition.due_ms) continue;
-      if (auto committed = commit(partition); !committed) return committed;
+      if (partition.has_commit && partition.next.topic_id.empty()) HW_TRY(adopt_topic_id(name, partition));
+      if (now_ms >= partition.due_ms) HW_TRY(commit(partition));
     }
-    for (const Record& record : records)
-      if (auto written = write(record, now_ms); !written) return written;
+    for (const Record& record : records) HW_TRY(write(record, now_ms));
     return limit_memory();
+  }
+
+  Milliseconds idle_limit() const override {
+    std::int64_t due_ms = INT64_MAX;
+    for (const auto& [name, partition] : partitions_) due_ms = std::min(due_ms, partition.due_ms);
+    return due_ms == INT64_MAX ? Milliseconds::max()
+                               : Milliseconds(std::max<std::int64_t>(0, due_ms - wall_clock_ms()));
+  }
+
+  TaskResult<> drain(const kafka::Partition& name) override {
+    const auto found = partitions_.find(name);
+    return found != partitions_.end() && found->second.records > 0 ? commit(found->second) : TaskResult<>();
   }
 
   TaskResult<> flush(kafka::Offsets& offsets) override {
@@ -96,17 +112,37 @@ class FileSink final : public SinkTask {
   }
 
  private:
+  // The commits of earlier releases have none.
+  TaskResult<> adopt_topic_id(const kafka::Partition& name, PartitionFiles& partition) {
+    partition.next.topic_id = context_.topic_id(name);
+    return partition.next.topic_id.empty() ? TaskResult<>() : commit(partition);
+  }
+
+  // Files are named by offsets, so those of another topic with the same name would replace them.
+  TaskResult<> check_position(const kafka::Partition& name, PartitionFiles& partition, std::int64_t offset) {
+    const std::string id = context_.topic_id(name);
+    const bool has_files = partition.has_commit || partition.records > 0;
+    if (has_files && !id.empty() && !partition.next.topic_id.empty() && id != partition.next.topic_id) {
+      return fatal(fmt::format(
+          "Topic {} was recreated, and its files would replace those of the earlier topic. To continue, choose another "
+          "topics.dir, or move the earlier files away and delete {}",
+          name.topic, partition.log.directory()));
+    }
+    if (offset < partition.next.offset) {
+      return fatal(fmt::format("{}-{} is at offset {}, but its files reach {}; to continue, choose another topics.dir",
+                               name.topic, name.index, offset, partition.next.offset));
+    }
+    partition.next.topic_id = id;
+    return {};
+  }
+
   TaskResult<> write(const Record& record, std::int64_t now_ms) {
     const kafka::Received& origin = *record.origin;
     const auto found = partitions_.find({std::string(origin.topic), origin.partition});
     if (found == partitions_.end()) return retriable("received a record of a partition that is not open");
     PartitionFiles& partition = found->second;
-    if (origin.offset < partition.next_offset) {
-      return fatal(
-          fmt::format("{}-{} is at offset {}, but its files reach {}; if the topic was recreated, choose "
-                      "another topics.dir",
-                      origin.topic, origin.partition, origin.offset, partition.next_offset));
-    }
+    if (std::exchange(partition.checked_put, puts_) != puts_)
+      HW_TRY(check_position(found->first, partition, origin.offset));
     if (record.value.value.is_null()) {
       if (config_.text("behavior.on.null.values") == "ignore") return {};
       return context_.reject(record, "the value is null; see behavior.on.null.values");
@@ -126,7 +162,7 @@ class FileSink final : public SinkTask {
       partition.first_time_ms = *time_ms;
       partition.due_ms = next_rotation(now_ms);
     }
-    partition.next_offset = origin.offset + 1;
+    partition.next.offset = origin.offset + 1;
     if (auto stored = store_parts(partition, **file, options_.part_bytes); !stored) return stored;
     const bool is_full = (*file)->upload.parts.size() >= Store::max_parts - 100;  // the rest is for one large record
     return partition.records >= flush_size_ || is_full ? commit(partition) : TaskResult<>();
@@ -225,7 +261,8 @@ class FileSink final : public SinkTask {
       uploads.push_back(file.upload);
     }
     partition.files.clear();
-    if (auto done = partition.log.commit(uploads, partition.first_offset, partition.next_offset); !done) return done;
+    if (auto done = partition.log.commit(uploads, partition.first_offset, partition.next); !done) return done;
+    partition.has_commit = true;
     partition.records = 0;
     partition.memory_bytes = 0;
     partition.due_ms = INT64_MAX;
@@ -260,6 +297,7 @@ class FileSink final : public SinkTask {
   std::string root_;
   std::int64_t flush_size_;
   std::int64_t rotate_ms_;
+  std::int64_t puts_ = 0;
   std::map<kafka::Partition, PartitionFiles> partitions_;
 };
 

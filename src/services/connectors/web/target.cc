@@ -27,10 +27,9 @@ TaskResult<http::Response> Target::send(http::ClientRequest request) const {
   return fatal(error.text);
 }
 
-TaskResult<> Target::back_off(const TaskResult<http::Response>& outcome, std::string_view server) const {
-  if (outcome) return context_->back_off(describe(server, *outcome), retry_after(*outcome));
-  if (!outcome.error().is_retriable()) return std::unexpected(outcome.error());
-  return context_->back_off(outcome.error().text);
+std::unexpected<TaskError> failure_of(const TaskResult<http::Response>& outcome, std::string_view server) {
+  if (outcome) return repeatable(describe(server, *outcome), retry_after(*outcome));
+  return outcome.error().is_retriable() ? repeatable(outcome.error().text) : std::unexpected(outcome.error());
 }
 
 bool is_transient(int status) { return status == 408 || status == 429 || (status >= 500 && status != 501); }

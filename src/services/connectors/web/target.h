@@ -30,8 +30,6 @@ class Target {
 
   // One attempt. Every status is a response.
   TaskResult<http::Response> send(http::ClientRequest request) const;
-  // Waits before the next attempt, at least as long as Retry-After asks. A fatal error is returned at once.
-  TaskResult<> back_off(const TaskResult<http::Response>& outcome, std::string_view server) const;
 
  private:
   Target(http::ClientOptions options, TaskContext& context) : client_(std::move(options)), context_(&context) {}
@@ -40,6 +38,8 @@ class Target {
   TaskContext* context_;
 };
 
+// For an attempt that got no response or a transient one: repeatable after Retry-After, unless its error is fatal.
+std::unexpected<TaskError> failure_of(const TaskResult<http::Response>& outcome, std::string_view server);
 // Timeouts, throttling and server errors.
 bool is_transient(int status);
 // Zero without a Retry-After in seconds; at most five minutes.
