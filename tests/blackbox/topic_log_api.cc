@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "services/topic_log/topic_log.h"
@@ -99,6 +100,43 @@ TEST_CASE("a topic that was replaced is not written as if it were the old one") 
   while (admin.describe_topic("replaced")) REQUIRE(std::chrono::steady_clock::now() < deadline);
   REQUIRE(Instance({.topic = "replaced"})->create());
   CHECK(old->fence("replacing").error().text.contains("was replaced"));
+}
+
+template <class Condition>
+void wait_until(Condition condition) {
+  const auto deadline = std::chrono::steady_clock::now() + 100s;
+  while (!condition()) {
+    REQUIRE(std::chrono::steady_clock::now() < deadline);
+    std::this_thread::sleep_for(5ms);
+  }
+}
+
+TEST_CASE("a reader reports a deleted topic, and applies nothing from a longer successor") {
+  Instance old({.topic = "succeeded"});
+  REQUIRE(old->write(one("a")));
+  REQUIRE(old->health());
+  REQUIRE(kafka::Admin::open(node_config())->delete_topic("succeeded"));
+  wait_until([&] { return !old->health(); });
+  CHECK(old->health().error().text.contains("was deleted"));
+  CHECK(old->ready());
+  Instance successor({.topic = "succeeded"});
+  REQUIRE(successor->write(std::array<LogRecord, 3>{{{"x", "v"}, {"y", "v"}, {"z", "v"}}}));
+  wait_until([&] { return !old->ready(); });
+  CHECK(old->ready().error().text.contains("was replaced"));
+  CHECK(old.seen() == "a+");
+}
+
+TEST_CASE("added partitions are read, unless the log needs a total order") {
+  Instance spread({.topic = "grown", .needs_total_order = false, .partitions = 1});
+  Instance ordered({.topic = "grown"});
+  REQUIRE(spread->write(one("a")));
+  REQUIRE(ordered->read_to_end());
+  REQUIRE(kafka::Admin::open(node_config())->add_partitions("grown", 2));
+  REQUIRE(kafka::Producer::open(node_config())->deliver({.topic = "grown", .key = "b", .value = "v", .partition = 1}));
+  CHECK(ordered->fence("growing").error().text.contains("exactly one"));
+  REQUIRE(spread->fence("growing"));
+  REQUIRE(spread->read_to_end());
+  CHECK(spread.seen() == "a+b+");
 }
 
 }  // namespace

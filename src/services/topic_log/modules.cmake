@@ -1,1 +1,1 @@
-highwater_room(services/topic_log DEPS client/library)
+highwater_room(services/topic_log DEPS client/library machines/supervisor)

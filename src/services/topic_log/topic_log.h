@@ -1,8 +1,9 @@
-// State in a topic, like Kafka's KafkaBasedLog: a thread replays the committed records and then follows the topic.
+// State in a topic, like Kafka's KafkaBasedLog: a task replays the committed records and then follows the topic.
 // The topic is created at the first write; until then it reads as empty. Thread-safe, and all calls may block.
 #pragma once
 
 #include <highwater/client.h>
+#include <highwater/runtime.h>
 
 #include <cstdint>
 #include <functional>
@@ -12,6 +13,7 @@
 #include <string>
 
 #include "foundation/base/log.h"
+#include "services/topic_log/write_protocol.h"
 
 namespace highwater::services {
 
@@ -29,9 +31,10 @@ struct TopicLogOptions {
   kafka::Config topic_config = {};
 
   kafka::Config client = {};
-  kafka::Milliseconds timeout{30'000};  // of each step of a call
+  std::optional<kafka::Runtime> runtime = {};  // nothing: the log opens one
+  kafka::Milliseconds timeout{30'000};         // of each step of a call
 
-  // Called on the log's thread, in the order of each partition. Of the log, it may only call send() and ready().
+  // Called by the log's task, in the order of each partition. Of the log, it may only call send() and ready().
   std::function<void(const kafka::Received&)> on_record = {};
   // Optional. Called once, on any thread, if the topic is unsuitable, corrupt or was replaced. All later calls fail.
   std::function<void(const std::string& reason)> on_failure = {};
@@ -50,13 +53,15 @@ class TopicLog {
   static kafka::Result<std::unique_ptr<TopicLog>> open(TopicLogOptions options, Logger log);
   ~TopicLog();
 
-  // Starts the thread without waiting for the cluster.
+  // Starts the task without waiting for the cluster.
   void start();
   // Wakes waiting calls. on_record is not called after this returns.
   void stop();
 
   // Succeeds once the first replay is complete. Does not block.
   kafka::Result<void> ready() const;
+  // For /readyz: as ready(), but also fails while the topic is deleted or may not be read.
+  kafka::Result<void> health() const;
   // Whether the topic has been found or created. Does not block.
   bool exists() const;
   // Creates the topic unless it exists. Needed only before writing with another producer.
@@ -103,8 +108,12 @@ class FencedWriter {
   friend class TopicLog;
   FencedWriter(TopicLog& log, kafka::Producer producer);
 
+  // Performs the steps of the protocol until it is idle or has failed.
+  kafka::Result<kafka::Delivered> run(std::span<const LogRecord> records);
+
   TopicLog* log_;
   kafka::Producer producer_;
+  WriteProtocol protocol_;
 };
 
 }  // namespace highwater::services

@@ -47,6 +47,7 @@ class TopicStateLog final : public StateLog {
     if (log_) log_->stop();
   }
   Result<void> ready() const override { return outcome(log_->ready()); }
+  Result<void> health() const override { return outcome(log_->health()); }
   bool exists() const override { return log_->exists(); }
   std::uint64_t stray_records() const override { return strays_.count(); }
   Result<void> create() override { return outcome(log_->create()); }

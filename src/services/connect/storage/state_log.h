@@ -27,6 +27,7 @@ class StateLog {
   virtual void stop() {}
   // As in services::TopicLog.
   virtual Result<void> ready() const { return {}; }
+  virtual Result<void> health() const { return {}; }
   virtual bool exists() const { return true; }
   virtual std::uint64_t stray_records() const { return 0; }  // that were malformed
   virtual Result<void> create() { return {}; }
