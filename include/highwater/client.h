@@ -13,7 +13,7 @@
 //   while (auto records = consumer->poll(std::chrono::seconds(1)))
 //     for (const kafka::Received& record : *records) cook(record.value.value_or(""));
 //
-// What holds for all of it:
+// It includes the admin client, <highwater/admin.h>. What holds for all of it:
 // - Errors are values: a Result holds what was asked for, or an Error that says in one sentence what is wrong. Nothing
 //   throws.
 // - Every object has one thread of its own, which talks to the brokers, unless it is opened on a Runtime
@@ -26,16 +26,15 @@
 // CMake: find_package(Highwater REQUIRED), then target_link_libraries(program PRIVATE Highwater::client). C++23.
 #pragma once
 
-#include <chrono>
-#include <compare>
+#include <highwater/admin.h>
+#include <highwater/types.h>
+
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -43,65 +42,16 @@
 
 namespace highwater::kafka {
 
-using Milliseconds = std::chrono::milliseconds;
-
-// Settings by Kafka's names. For all clients:
-//   bootstrap.servers       host:port of some brokers, separated by commas; the others are found through them
-//   client.id               what brokers call this client in their logs and quotas
-//   request.timeout.ms      how long an answer may take (30000)
-//   security.protocol       PLAINTEXT (default), SSL, SASL_PLAINTEXT or SASL_SSL, with Java's ssl.* and sasl.* keys
-using Config = std::map<std::string, std::string>;
-
-struct Error {
-  enum class Kind : std::uint8_t {
-    config,       // a setting or an argument is wrong
-    unreachable,  // no broker answers, or the connection was lost
-    timed_out,    // the time that was given is over
-    refused,      // a broker said no: see `code`
-    unsupported,  // the broker does not know this request, or not in a version that this client speaks
-    damaged,      // what came is not what Kafka's protocol or the record's checksum promises
-    closed,       // this object was closed
-    fenced,       // another client has taken over the transactional.id or the group.instance.id: close this one
-  };
-
-  Kind kind = Kind::config;
-  std::int16_t code = 0;  // of Kafka's protocol, as 3 for UNKNOWN_TOPIC_OR_PARTITION; 0 when no broker said one
-  std::string text = {};  // for people
-  // Of a change or a record: nobody knows whether it was carried out. Without it, it certainly was not.
-  bool maybe_done = false;
-
-  // Whether the same work, with a new client if necessary, can succeed without a change by a person: true for an
-  // outage, false for a missing permission or a wrong setting.
-  bool is_transient() const;
-};
-
-template <class T>
-using Result = std::expected<T, Error>;
-
-struct Partition {
-  std::string topic = {};
-  std::int32_t index = 0;
-
-  auto operator<=>(const Partition&) const = default;
-};
-using Partitions = std::set<Partition>;
-
-// The offset of a record is its number in its partition.
-using Offsets = std::map<Partition, std::int64_t>;
-
 struct Header {
   std::string_view key = {};
   std::optional<std::string_view> value = {};
 };
 
 // What is behind the objects below; nobody outside sees more of it.
-class AdminBody;
 class ConsumerBody;
 class GroupMemberBody;
 class ProducerBody;
 struct RecordsMemory;
-
-class Runtime;
 
 // -- Producing -------------------------------------------------------------------------------------------------------
 
@@ -143,6 +93,12 @@ struct Delivered {
 // Called once for every record that send() took, in the order of a partition, on the producer's thread: be quick, and
 // do not wait there. It may send more.
 using OnDelivery = std::function<void(const Result<Delivered>&)>;
+
+// One result for each record of Producer::send_all(), in their order. After the outer error, no record was sent.
+using Deliveries = Result<std::vector<Result<Delivered>>>;
+// What a record that is too large, or for a partition that does not exist, does to the others. Its error has the kind
+// `config` and the code MESSAGE_TOO_LARGE or UNKNOWN_TOPIC_OR_PARTITION.
+enum class BadRecord : std::uint8_t { fails_all, fails_alone };
 
 // Gathers records in batches and sends them; a batch whose fate is unknown is sent again until it is certain. With the
 // defaults a record is never written twice, and the records of a partition stay in the order in which they were sent.
@@ -187,6 +143,10 @@ class Producer {
 
   // Takes the record and returns; what becomes of it is told to `done`. An error means that it was not taken.
   Result<void> send(const Record& record, OnDelivery done = {});
+  // Sends records of one topic and never waits, for servers. They are taken in the background, when the topic is known
+  // and buffer.memory has room; flush() and close() cover only those taken. Their memory must stay valid until `done`
+  // is called: once, as OnDelivery, or at once without records or after a wrong argument. Not for transactions.
+  void send_all(std::span<const Record> records, BadRecord policy, std::function<void(Deliveries)> done);
   // Sends the record and waits until it is delivered. One by one this is slow: most programs want send().
   Result<Delivered> deliver(const Record& record);
   // Waits until all records that were taken so far have come to their end, without lingering. An error means that the
@@ -313,10 +273,6 @@ struct TopicEvent {
 // still the old ones, but seek() refers to the new topic. `deleted`, and `recreated` for a partition that the new topic
 // lacks, may come just after the group has revoked the partition.
 using OnTopicEvent = std::function<Result<void>(const TopicEvent&)>;
-
-// Where an offset is looked for: at a timestamp, or at one of the ends.
-inline constexpr std::int64_t latest = -1;
-inline constexpr std::int64_t earliest = -2;
 
 // Reads partitions: those that its group gives it (subscribe), or those that the program names (assign).
 //
@@ -491,179 +447,6 @@ class GroupMember {
  private:
   explicit GroupMember(std::unique_ptr<GroupMemberBody> body);
   std::unique_ptr<GroupMemberBody> body_;
-};
-
-// -- Administering ---------------------------------------------------------------------------------------------------
-
-struct NewTopic {
-  std::string name = {};
-  std::optional<std::int32_t> partitions = {};  // nothing: as many as the brokers are set to give
-  std::optional<std::int16_t> replicas = {};    // the same
-  Config settings = {};                         // retention.ms, min.insync.replicas and others of a topic
-};
-
-struct PartitionFacts {
-  std::int32_t leader = -1;  // a broker; -1 while there is none
-  std::int32_t leader_epoch = -1;
-  std::vector<std::int32_t> replicas = {};
-  std::vector<std::int32_t> in_sync = {};
-};
-struct TopicFacts {
-  std::string name = {};
-  std::string id = {};
-  bool is_internal = false;
-  std::vector<PartitionFacts> partitions = {};  // by index
-};
-
-struct Broker {
-  std::int32_t id = -1;
-  std::string host = {};
-  std::uint16_t port = 0;
-  std::string rack = {};  // empty: none is known
-  bool is_fenced = false;
-};
-struct ClusterFacts {
-  std::string id = {};
-  std::int32_t controller = -1;
-  std::vector<Broker> brokers = {};
-};
-
-// Whose settings: the name is that of a topic, the number of a broker (empty: the default of all brokers), or the name
-// of a subscription or a group. The numbers are Kafka's.
-enum class Owner : std::int8_t { topic = 2, broker = 4, broker_logger = 8, client_metrics = 16, group = 32 };
-struct Setting {
-  std::optional<std::string> value = {};  // nothing: it has none, or brokers do not tell it
-  bool is_default = false;
-  bool is_read_only = false;
-  bool is_sensitive = false;
-};
-using Settings = std::map<std::string, Setting>;
-// What no value is given for goes back to its default.
-using SettingChanges = std::map<std::string, std::optional<std::string>>;
-
-struct GroupName {
-  std::string id = {};
-  std::string type = {};   // Classic, Consumer, ...
-  std::string state = {};  // Stable, Empty, ...
-};
-struct MemberFacts {
-  std::string id = {};
-  std::string instance_id = {};  // empty: no static member
-  std::string client_id = {};
-  std::string host = {};
-  Partitions partitions = {};
-};
-struct GroupFacts {
-  std::string id = {};
-  std::string type = {};
-  std::string state = {};
-  std::string assignor = {};
-  std::vector<MemberFacts> members = {};
-};
-
-struct Reassignment {
-  std::vector<std::int32_t> replicas = {};
-  std::vector<std::int32_t> adding = {};
-  std::vector<std::int32_t> removing = {};
-};
-
-struct StoredLog {
-  Partition partition = {};
-  std::int64_t bytes = 0;
-  std::int64_t lag = 0;    // records that it is behind
-  bool is_future = false;  // a copy on its way to this directory
-};
-struct LogDirectory {
-  std::string path = {};
-  std::optional<Error> error = {};  // the directory has failed
-  std::int64_t total_bytes = -1;
-  std::int64_t usable_bytes = -1;
-  std::vector<StoredLog> logs = {};
-};
-
-struct QuorumMember {
-  std::int32_t id = -1;
-  std::int64_t log_end = 0;
-};
-struct QuorumFacts {
-  std::int32_t leader = -1;
-  std::int32_t epoch = 0;
-  std::int64_t high_watermark = 0;
-  std::vector<QuorumMember> voters = {};
-  std::vector<QuorumMember> observers = {};
-};
-
-struct FeatureLevels {
-  std::int16_t level = 0;  // 0: not in use
-  std::int16_t lowest = 0;
-  std::int16_t highest = 0;
-};
-
-// Whom a quota is for, as {"user", "anna"} and {"client-id", "report"}; without a name: the default of that kind.
-using QuotaEntity = std::map<std::string, std::optional<std::string>>;
-using Quotas = std::map<std::string, double>;  // producer_byte_rate, consumer_byte_rate, ...
-
-// Describes and changes a cluster. Each call waits for its answer, and is repeated over lost connections and brokers
-// that have just changed roles, at most default.api.timeout.ms (60000).
-class Admin {
- public:
-  // Does not wait for a broker. A setting that is wrong is told here.
-  static Result<Admin> open(const Config& config);
-  static Result<Admin> open(const Config& config, const Runtime& runtime);
-  Admin(Admin&&) noexcept;
-  Admin& operator=(Admin&&) noexcept;
-  ~Admin();
-
-  Result<ClusterFacts> describe_cluster();
-
-  // Topics.
-  Result<std::vector<std::string>> list_topics();  // without Kafka's own
-  Result<TopicFacts> describe_topic(const std::string& name);
-  Result<void> create_topic(const NewTopic& topic);
-  Result<void> delete_topic(const std::string& name);
-  Result<void> add_partitions(const std::string& topic, std::int32_t total);
-  // Everything below these offsets goes. Gives where the partitions begin now.
-  Result<Offsets> delete_records(const Offsets& below);
-
-  // Settings that change while brokers run.
-  Result<Settings> describe_settings(Owner owner, const std::string& name);
-  Result<void> change_settings(Owner owner, const std::string& name, const SettingChanges& changes);
-
-  // Groups. Offsets of a group can be changed while it has no members.
-  Result<std::vector<GroupName>> list_groups();
-  Result<GroupFacts> describe_group(const std::string& group);
-  Result<void> delete_group(const std::string& group);
-  Result<Offsets> group_offsets(const std::string& group);
-  Result<void> set_group_offsets(const std::string& group, const Offsets& offsets);
-  Result<void> delete_group_offsets(const std::string& group, const Partitions& partitions);
-
-  // Where partitions are. An election that is not needed is no error.
-  enum class Election : std::int8_t { preferred = 0, unclean = 1 };
-  Result<void> elect_leaders(Election election, const Partitions& partitions);
-  Result<void> reassign(const Partition& partition, const std::vector<std::int32_t>& replicas);
-  Result<void> cancel_reassignment(const Partition& partition);
-  Result<std::map<Partition, Reassignment>> list_reassignments();
-  Result<std::vector<LogDirectory>> describe_log_directories(std::int32_t broker);
-  Result<void> move_log(std::int32_t broker, const Partition& partition, const std::string& directory);
-
-  // Users. Passwords leave this process only salted and hashed.
-  Result<Quotas> describe_quotas(const QuotaEntity& entity);
-  Result<void> change_quotas(const QuotaEntity& entity, const std::map<std::string, std::optional<double>>& changes);
-  Result<std::map<std::string, std::vector<std::string>>> list_scram_users();  // with their mechanisms
-  // `mechanism` is SCRAM-SHA-256 or SCRAM-SHA-512.
-  Result<void> set_scram_password(const std::string& user, const std::string& mechanism, const std::string& password,
-                                  std::int32_t iterations = 4096);
-  Result<void> delete_scram_password(const std::string& user, const std::string& mechanism);
-
-  // The cluster itself.
-  Result<QuorumFacts> describe_quorum();
-  Result<std::map<std::string, FeatureLevels>> describe_features();
-  Result<void> upgrade_feature(const std::string& feature, std::int16_t level);
-  Result<void> unregister_broker(std::int32_t broker);
-
- private:
-  explicit Admin(std::unique_ptr<AdminBody> body);
-  std::unique_ptr<AdminBody> body_;
 };
 
 }  // namespace highwater::kafka

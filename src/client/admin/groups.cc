@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
+#include "client/cluster/coordinator.h"
 #include "client/consumer/group_assignment.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
@@ -10,12 +11,19 @@
 #include "protocol/messages/delete_groups_response.h"
 #include "protocol/messages/describe_groups_request.h"
 #include "protocol/messages/describe_groups_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/list_groups_request.h"
 #include "protocol/messages/list_groups_response.h"
 
 namespace highwater::client::admin {
 
 namespace {
+
+constexpr std::size_t groups_per_request = 1000;
+
+using GroupIds = std::set<std::string>;
+using GroupDescriptions = Results<std::string, GroupDescription>;
 
 Partitions assigned_partitions(const auto& assignment) {
   Partitions partitions;
@@ -24,10 +32,8 @@ Partitions assigned_partitions(const auto& assignment) {
   return partitions;
 }
 
-Result<GroupDescription> parse_consumer_group(const messages::ConsumerGroupDescribeResponse& response, NodeId node) {
+Result<GroupDescription> parse_consumer_group(const auto& group, NodeId node) {
   constexpr std::int8_t consumer_member = 1;
-  if (response.groups.size() != 1) return malformed();
-  const auto& group = response.groups[0];
   GroupDescription description{.type = GroupType::consumer,
                                .protocol = "consumer",
                                .state = group.group_state.str(),
@@ -49,9 +55,7 @@ Result<GroupDescription> parse_consumer_group(const messages::ConsumerGroupDescr
   return unless_failed(group, std::move(description));
 }
 
-Result<GroupDescription> parse_classic_group(const messages::DescribeGroupsResponse& response, NodeId node) {
-  if (response.groups.size() != 1) return malformed();
-  const auto& group = response.groups[0];
+Result<GroupDescription> parse_classic_group(const auto& group, NodeId node) {
   GroupDescription description{.protocol = group.protocol_type.str(),
                                .state = group.group_state.str(),
                                .assignor = group.protocol_data.str(),
@@ -66,6 +70,103 @@ Result<GroupDescription> parse_classic_group(const messages::DescribeGroupsRespo
       description.members.back().assignment = *assignment;
   }
   return unless_failed(group, std::move(description));
+}
+
+io::Task<Result<Results<std::string, NodeId>>> find_coordinators(Client client, GroupIds groups) {
+  using Coordinators = Results<std::string, NodeId>;
+  if (groups.size() > 1) {
+    messages::FindCoordinatorRequest request;
+    request.key_type = std::to_underlying(CoordinatedKey::group);
+    request.coordinator_keys.assign(groups.begin(), groups.end());
+    const auto parse = [](const auto& response, NodeId) {
+      Coordinators found;
+      for (const auto& one : response.coordinators) found[one.key.str()] = unless_failed(one, one.node_id);
+      return found;
+    };
+    auto found = co_await send<messages::FindCoordinatorResponse, Coordinators>(client, Target::any_broker(),
+                                                                                std::move(request), parse);
+    if (found || !found.error().is_unsupported()) co_return found;
+  }
+  // Brokers before Kafka 3.0 take one key per request.
+  Coordinators found;
+  for (const std::string& group : groups) {
+    const auto node = co_await find_coordinator(*client.cluster, CoordinatedKey::group, group);
+    if (node) {
+      found[group] = node->id;
+    } else {
+      found[group] = std::unexpected(Error{.cause = node.error(), .request = api::ApiKey::find_coordinator});
+    }
+  }
+  co_return found;
+}
+
+// Has a result for each of `groups`.
+template <class Response, class Request, class Parse>
+io::Task<GroupDescriptions> ask_coordinator(Client client, NodeId node, GroupIds groups, Request request, Parse parse) {
+  const auto parse_all = [parse](const Response& response, NodeId from) {
+    GroupDescriptions parsed;
+    for (const auto& group : response.groups) parsed[group.group_id.str()] = parse(group, from);
+    return parsed;
+  };
+  auto parsed = co_await send<Response, GroupDescriptions>(client, Target::node(node), std::move(request), parse_all);
+  GroupDescriptions results;
+  for (const std::string& group : groups) {
+    Result<GroupDescription> result = parsed ? malformed() : std::unexpected(parsed.error());
+    if (parsed && parsed->contains(group)) result = std::move(parsed->at(group));
+    if (!result) result.error().node = node;
+    results.emplace(group, std::move(result));
+  }
+  co_return results;
+}
+
+bool is_not_found(const Result<GroupDescription>& group) {
+  return !group && group.error().is(api::ErrorCode::group_id_not_found);
+}
+
+io::Task<GroupDescriptions> describe_on(Client client, NodeId node, GroupIds groups) {
+  messages::ConsumerGroupDescribeRequest request;
+  request.group_ids.assign(groups.begin(), groups.end());
+  const auto parse = [](const auto& group, NodeId from) { return parse_consumer_group(group, from); };
+  auto results =
+      co_await ask_coordinator<messages::ConsumerGroupDescribeResponse>(client, node, groups, request, parse);
+  GroupIds others;
+  for (const auto& [id, group] : results)
+    if (!group && (is_not_found(group) || group.error().is_unsupported() ||
+                   group.error().is(api::ErrorCode::unsupported_version)))
+      others.insert(id);
+  if (others.empty()) co_return results;
+  messages::DescribeGroupsRequest fallback;
+  fallback.groups.assign(others.begin(), others.end());
+  const auto parse_classic = [](const auto& group, NodeId from) { return parse_classic_group(group, from); };
+  auto classic =
+      co_await ask_coordinator<messages::DescribeGroupsResponse>(client, node, others, fallback, parse_classic);
+  // The first message says if the group exists with another type.
+  for (auto& [id, group] : classic)
+    if (!is_not_found(group) || !is_not_found(results.at(id))) results.at(id) = std::move(group);
+  co_return results;
+}
+
+io::Task<Result<GroupDescriptions>> try_describe_groups(Client client, GroupIds groups) {
+  GroupDescriptions results;
+  while (!groups.empty()) {
+    GroupIds part;
+    while (!groups.empty() && part.size() < groups_per_request) part.insert(groups.extract(groups.begin()));
+    const auto coordinators = co_await find_coordinators(client, part);
+    if (!coordinators) co_return std::unexpected(coordinators.error());
+    std::map<NodeId, GroupIds> by_node;
+    for (const auto& [id, node] : *coordinators) {
+      if (node) {
+        by_node[*node].insert(id);
+      } else {
+        results[id] = std::unexpected(node.error());
+      }
+    }
+    for (const auto& [node, served] : by_node) {
+      auto described = co_await describe_on(client, node, served);
+      results.merge(described);
+    }
+  }
+  co_return results;
 }
 
 }  // namespace
@@ -89,20 +190,13 @@ io::Task<Result<std::vector<ListedGroup>>> list_groups(Client client, GroupFilte
 }
 
 io::Task<Result<GroupDescription>> describe_group(Client client, std::string group) {
-  const Target target = Target::group_coordinator(group);
-  const messages::ConsumerGroupDescribeRequest request{.group_ids = {wire::Text(group)}};
-  auto consumer = co_await call<messages::ConsumerGroupDescribeResponse, GroupDescription>(client, target, request,
-                                                                                           parse_consumer_group);
-  if (consumer) co_return consumer;
-  const Error& error = consumer.error();
-  const bool not_found = error.is(api::ErrorCode::group_id_not_found);
-  if (!not_found && !error.is_unsupported() && !error.is(api::ErrorCode::unsupported_version)) co_return consumer;
-  const messages::DescribeGroupsRequest fallback{.groups = {wire::Text(group)}};
-  auto classic =
-      co_await call<messages::DescribeGroupsResponse, GroupDescription>(client, target, fallback, parse_classic_group);
-  // The first message says if the group exists with another type.
-  if (not_found && !classic && classic.error().is(api::ErrorCode::group_id_not_found)) co_return consumer;
-  co_return classic;
+  return single(describe_groups(client, {std::move(group)}));
+}
+
+io::Task<Results<std::string, GroupDescription>> describe_groups(Client client, std::set<std::string> groups) {
+  return with_item_retries<GroupDescription>(
+      client, api::ApiKey::describe_groups, std::move(groups),
+      [client](const GroupIds& pending) { return try_describe_groups(client, pending); });
 }
 
 io::Task<Status> delete_group(Client client, const std::string& group) {

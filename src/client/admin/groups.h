@@ -1,6 +1,8 @@
 // Admin calls about groups. For their offsets see offsets.h.
 #pragma once
 
+#include <set>
+
 #include "client/admin/client.h"
 
 namespace highwater::client::admin {
@@ -47,6 +49,9 @@ struct GroupDescription {
 
 // An unknown group fails with GROUP_ID_NOT_FOUND. Brokers before Kafka 4.0 return the state "Dead" instead.
 io::Task<Result<GroupDescription>> describe_group(Client client, std::string group);
+
+// The same with requests per coordinator, not per group.
+io::Task<Results<std::string, GroupDescription>> describe_groups(Client client, std::set<std::string> groups);
 
 io::Task<Status> delete_group(Client client, const std::string& group);
 

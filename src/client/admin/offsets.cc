@@ -1,7 +1,11 @@
 #include "client/admin/offsets.h"
 
+#include <algorithm>
+
 #include "client/admin/call.h"
 #include "client/consumer/list_offsets.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
 #include "protocol/messages/offset_delete_request.h"
 #include "protocol/messages/offset_delete_response.h"
 
@@ -38,6 +42,24 @@ io::Task<Result<Results<Partition, Offset>>> try_list_offsets(Client client, Par
   co_return results;
 }
 
+io::Task<void> ask_log_ends(Cluster& cluster, NodeId broker, Partitions partitions, LogEnds& ends) {
+  constexpr NodeId debugging_replica_id = -2;
+  messages::ListOffsetsRequest request;
+  request.replica_id = debugging_replica_id;
+  for (const auto& [topic, index] : partitions)
+    topic_entry(request.topics, topic)
+        .partitions.push_back(
+            {.partition_index = index, .current_leader_epoch = no_epoch, .timestamp = latest_timestamp});
+  auto channel = co_await cluster.channel(broker);
+  if (!channel) co_return;
+  const link::CallOptions options;
+  auto response = co_await link::call<messages::ListOffsetsResponse>(*channel, request, options);
+  if (!response) co_return;
+  for (const auto& topic : response->value.topics)
+    for (const auto& partition : topic.partitions)
+      if (partition.error_code == 0) ends[broker][{topic.name.str(), partition.partition_index}] = partition.offset;
+}
+
 io::Task<Result<GroupOffsets>> try_fetch_offsets(GroupCoordinator& coordinator, Stability stability) {
   const auto fetched = co_await coordinator.committed(MemberIdentity(), std::nullopt, stability);
   if (!fetched) co_return offset_error(fetched.error(), api::ApiKey::offset_fetch);
@@ -66,6 +88,17 @@ io::Task<Results<Partition, Offset>> list_offsets(Client client, Partitions part
   return with_item_retries<Offset>(
       client, api::ApiKey::list_offsets, std::move(partitions),
       [=](const Partitions& pending) { return try_list_offsets(client, pending, timestamp, leaderless); });
+}
+
+io::Task<LogEnds> list_log_ends(Client client, std::map<NodeId, Partitions> replicas) {
+  const auto is_known = [&](const auto& entry) { return client.cluster->brokers().contains(entry.first); };
+  if (!std::ranges::all_of(replicas, is_known)) co_await refresh_nodes(client);
+  LogEnds ends;
+  io::TaskGroup running(client.cluster->reactor().ready());
+  for (const auto& entry : replicas)
+    if (is_known(entry)) running.spawn(ask_log_ends(*client.cluster, entry.first, entry.second, ends));
+  co_await running.drained();
+  co_return ends;
 }
 
 io::Task<Result<GroupOffsets>> list_group_offsets(Client client, std::string group, Stability stability) {

@@ -10,6 +10,11 @@ namespace highwater::client::admin {
 io::Task<Results<Partition, Offset>> list_offsets(Client client, Partitions partitions, std::int64_t timestamp,
                                                   Leaderless leaderless);
 
+// The log end offset of each broker's replicas, with Kafka's replica id for debugging tools. Asks all brokers at once,
+// and omits the replicas of those that do not respond.
+using LogEnds = std::map<NodeId, std::map<Partition, Offset>>;
+io::Task<LogEnds> list_log_ends(Client client, std::map<NodeId, Partitions> replicas);
+
 using GroupOffsets = std::map<Partition, CommittedOffset>;
 
 // A missing partition was never committed: an error of any partition fails the call. With Stability::required the

@@ -1,5 +1,7 @@
 #include "client/library/admin_body.h"
 
+#include <algorithm>
+
 namespace highwater::kafka {
 
 std::unexpected<Error> admin_error(const admin::Error& error, std::string_view what) {
@@ -10,13 +12,37 @@ std::unexpected<Error> admin_error(const admin::Error& error, std::string_view w
   return std::unexpected(std::move(converted));
 }
 
-AdminBody::AdminBody(const AdminSettings& settings, std::unique_ptr<Loop> loop)
-    : options_(settings.calls), loop_(std::move(loop)) {
-  loop_->call([&] { cluster_ = std::make_unique<client::Cluster>(loop_->reactor(), settings.cluster); });
+Broker to_program(const admin::Node& node) {
+  return {.id = node.id,
+          .host = node.host,
+          .port = static_cast<std::uint16_t>(node.port),
+          .rack = node.rack.value_or(""),
+          .is_fenced = node.is_fenced};
 }
 
-AdminBody::~AdminBody() {
-  loop_->call([this] { cluster_.reset(); });
+admin::ReplicaTargets from_program(const ReplicaTargets& targets) {
+  admin::ReplicaTargets converted;
+  for (const auto& [partition, replicas] : targets) converted[from_program(partition)] = replicas;
+  return converted;
+}
+
+Duration to_duration(Milliseconds time) {
+  return Duration::from_ms(std::clamp<std::int64_t>(time.count(), 0, INT32_MAX));
+}
+
+Result<Admin> AdminBody::open(const Config& config, const Runtime* runtime) {
+  HW_ASSIGN(AdminSettings settings, read_admin_settings(config));
+  HW_ASSIGN(std::shared_ptr<Loop> loop, Loop::attach(std::move(settings.cluster), runtime));
+  return Admin(std::make_unique<AdminBody>(settings.calls, std::move(loop)));
+}
+
+void AdminBody::apply(const CallOptions& options) {
+  if (options.timeout) options_.call_timeout = to_duration(*options.timeout);
+  if (options.unreachable_timeout) options_.unreachable_timeout = to_duration(*options.unreachable_timeout);
+  if (options.retries) options_.retries = *options.retries;
+  if (options.waits_for_leaders)
+    leaderless_ = *options.waits_for_leaders ? admin::Leaderless::wait : admin::Leaderless::fail;
+  if (options.label) label_ = options.label;
 }
 
 Admin::Admin(std::unique_ptr<AdminBody> body) : body_(std::move(body)) {}
@@ -24,12 +50,13 @@ Admin::Admin(Admin&&) noexcept = default;
 Admin& Admin::operator=(Admin&&) noexcept = default;
 Admin::~Admin() = default;
 
-Result<Admin> Admin::open(const Config& config) {
-  const Result<AdminSettings> settings = read_admin_settings(config);
-  if (!settings) return std::unexpected(settings.error());
-  Result<std::unique_ptr<Loop>> loop = Loop::start();
-  if (!loop) return std::unexpected(loop.error());
-  return Admin(std::make_unique<AdminBody>(*settings, std::move(*loop)));
+Result<Admin> Admin::open(const Config& config) { return AdminBody::open(config, nullptr); }
+Result<Admin> Admin::open(const Config& config, const Runtime& runtime) { return AdminBody::open(config, &runtime); }
+
+Admin Admin::with(const CallOptions& options) const {
+  auto body = std::make_unique<AdminBody>(*body_);
+  body->apply(options);
+  return Admin(std::move(body));
 }
 
 }  // namespace highwater::kafka

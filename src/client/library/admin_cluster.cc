@@ -6,16 +6,11 @@
 
 namespace highwater::kafka {
 
-Result<ClusterFacts> Admin::describe_cluster() {
-  const auto cluster = body_->run("Describing the cluster", admin::describe_cluster(body_->handle()));
-  if (!cluster) return std::unexpected(cluster.error());
-  ClusterFacts facts{.id = cluster->id, .controller = cluster->controller};
-  for (const admin::Node& node : cluster->nodes)
-    facts.brokers.push_back({.id = node.id,
-                             .host = node.host,
-                             .port = static_cast<std::uint16_t>(node.port),
-                             .rack = node.rack.value_or(""),
-                             .is_fenced = node.is_fenced});
+Result<ClusterFacts> Admin::describe_cluster(Fenced brokers) {
+  const auto fenced = brokers == Fenced::include ? admin::FencedBrokers::include : admin::FencedBrokers::omit;
+  HW_ASSIGN(const auto cluster, body_->run("Describing the cluster", admin::describe_cluster(body_->handle(), fenced)));
+  ClusterFacts facts{.id = cluster.id, .controller = cluster.controller};
+  for (const admin::Node& node : cluster.nodes) facts.brokers.push_back(to_program(node));
   return facts;
 }
 

@@ -2,30 +2,46 @@
 #include <fmt/format.h>
 
 #include "client/admin/log_dirs.h"
+#include "client/admin/offsets.h"
 #include "client/admin/replicas.h"
 #include "client/library/admin_body.h"
 
 namespace highwater::kafka {
+namespace {
 
-Result<void> Admin::elect_leaders(Election election, const Partitions& partitions) {
-  auto results = body_->run(
-      "Electing leaders",
-      admin::elect_leaders(body_->handle(), static_cast<admin::ElectionType>(election), from_program(partitions)));
-  if (!results) return std::unexpected(results.error());
-  std::erase_if(*results, [](const auto& one) {
+Result<Results<Partition>> run_election(const AdminBody& body, Admin::Election election,
+                                        const std::optional<admin::Partitions>& partitions) {
+  HW_ASSIGN(auto results,
+            body.run("Electing leaders",
+                     admin::elect_leaders(body.handle(), static_cast<admin::ElectionType>(election), partitions)));
+  std::erase_if(results, [](const auto& one) {
     return !one.second && one.second.error().is(api::ErrorCode::election_not_needed);
   });
-  return all_succeeded(*results, "Electing the leader of");
+  return body.convert_each("Electing the leader of", results);
+}
+
+}  // namespace
+
+Result<void> Admin::elect_leaders(Election election, const Partitions& partitions) {
+  HW_ASSIGN(const auto results, run_election(*body_, election, from_program(partitions)));
+  return first_error(results);
+}
+
+Result<Results<Partition>> Admin::elect_all_leaders(Election election) {
+  return run_election(*body_, election, std::nullopt);
 }
 
 Result<void> Admin::reassign(const Partition& partition, const std::vector<std::int32_t>& replicas) {
-  const admin::ReplicaTargets targets{{from_program(partition), replicas}};
-  return all_succeeded(body_->wait(admin::alter_reassignments(body_->handle(), targets)), "Changing the replicas of");
+  return first_error(change_reassignments({{partition, replicas}}));
 }
 
 Result<void> Admin::cancel_reassignment(const Partition& partition) {
-  const admin::ReplicaTargets targets{{from_program(partition), std::nullopt}};
-  return all_succeeded(body_->wait(admin::alter_reassignments(body_->handle(), targets)), "Changing the replicas of");
+  return first_error(change_reassignments({{partition, std::nullopt}}));
+}
+
+Results<Partition> Admin::change_reassignments(const ReplicaTargets& targets) {
+  return body_->convert_each("Changing the replicas of",
+                             body_->wait(admin::alter_reassignments(body_->handle(), from_program(targets))));
 }
 
 Result<std::map<Partition, Reassignment>> Admin::list_reassignments() {
@@ -37,9 +53,18 @@ Result<std::map<Partition, Reassignment>> Admin::list_reassignments() {
   return ongoing;
 }
 
-Result<std::vector<LogDirectory>> Admin::describe_log_directories(std::int32_t broker) {
+std::map<std::int32_t, Offsets> Admin::list_log_ends(const std::map<std::int32_t, Partitions>& replicas) {
+  std::map<NodeId, admin::Partitions> wanted;
+  for (const auto& [broker, partitions] : replicas) wanted[broker] = from_program(partitions);
+  std::map<std::int32_t, Offsets> ends;
+  for (const auto& [broker, offsets] : body_->wait(admin::list_log_ends(body_->handle(), std::move(wanted))))
+    for (const auto& [partition, offset] : offsets) ends[broker][to_program(partition)] = offset;
+  return ends;
+}
+
+Result<std::vector<LogDirectory>> Admin::describe_log_directories(std::int32_t broker, const Partitions& partitions) {
   const auto described = body_->run(fmt::format("Describing the log directories of broker {}", broker),
-                                    admin::describe_log_dirs(body_->handle(), broker));
+                                    admin::describe_log_dirs(body_->handle(), broker, from_program(partitions)));
   if (!described) return std::unexpected(described.error());
   std::vector<LogDirectory> directories;
   for (const admin::DescribedDirectory& one : *described) {

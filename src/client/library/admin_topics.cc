@@ -2,10 +2,77 @@
 #include <fmt/format.h>
 
 #include "client/admin/configs.h"
+#include "client/admin/offsets.h"
 #include "client/admin/topics.h"
+#include "client/admin/validation.h"
 #include "client/library/admin_body.h"
 
 namespace highwater::kafka {
+namespace {
+
+static_assert(std::to_underlying(SettingSource::group) == std::to_underlying(api::ConfigSource::group));
+
+std::string describing_topic(const std::string& name) { return fmt::format("Describing topic '{}'", name); }
+
+TopicFacts topic_facts(admin::TopicDescription topic) {
+  TopicFacts facts{.name = std::move(topic.name), .id = topic.id.to_text(), .is_internal = topic.is_internal};
+  for (admin::PartitionDescription& one : topic.partitions)
+    facts.partitions.push_back({.leader = one.leader,
+                                .leader_epoch = one.leader_epoch,
+                                .replicas = std::move(one.replicas),
+                                .in_sync = std::move(one.isr),
+                                .offline = std::move(one.offline),
+                                .index = one.index});
+  return facts;
+}
+
+Result<Metadata> read_metadata(const AdminBody& body, std::string_view what, std::optional<admin::TopicNames> names) {
+  HW_ASSIGN(auto found, body.run(what, admin::fetch_metadata(body.handle(), std::move(names))));
+  Metadata metadata;
+  for (const admin::Node& node : found.brokers) metadata.brokers.push_back(to_program(node));
+  for (auto& [name, topic] : found.topics) {
+    Result<TopicFacts>& entry = metadata.topics[name];
+    if (topic) {
+      entry = topic_facts(std::move(*topic));
+    } else {
+      entry = admin_error(topic.error(), body.label(describing_topic(name)));
+    }
+  }
+  return metadata;
+}
+
+admin::NewTopic topic_to_create(const NewTopic& topic) {
+  return {.name = topic.name,
+          .partitions = topic.partitions.value_or(-1),
+          .replication_factor = topic.replicas.value_or(-1),
+          .configs = {topic.settings.begin(), topic.settings.end()},
+          .assignments = topic.assignments};
+}
+
+Settings settings_of(const admin::ConfigEntries& entries) {
+  Settings settings;
+  for (const admin::ConfigEntry& entry : entries) {
+    Setting& setting = settings[entry.name];
+    setting = {.value = entry.value,
+               .is_default = entry.source == api::ConfigSource::by_default,
+               .is_read_only = entry.read_only,
+               .is_sensitive = entry.sensitive,
+               .source = static_cast<SettingSource>(entry.source)};
+    for (const auto& [name, value, source] : entry.synonyms)
+      setting.synonyms.push_back({name, value, static_cast<SettingSource>(source)});
+  }
+  return settings;
+}
+
+Result<void> send_settings(const AdminBody& body, decltype(&admin::alter_config) send, Owner owner,
+                           const std::string& name, const SettingChanges& changes) {
+  std::vector<admin::ConfigChange> list;
+  for (const auto& [key, value] : changes) list.push_back({key, value});
+  return body.run(fmt::format("Changing the settings of '{}'", name),
+                  send(body.handle(), {static_cast<admin::ConfigKind>(owner), name}, list));
+}
+
+}  // namespace
 
 Result<std::vector<std::string>> Admin::list_topics() {
   const auto metadata = body_->run("Listing topics", admin::fetch_metadata(body_->handle(), std::nullopt));
@@ -17,26 +84,25 @@ Result<std::vector<std::string>> Admin::list_topics() {
 }
 
 Result<TopicFacts> Admin::describe_topic(const std::string& name) {
-  const std::string what = fmt::format("Describing topic '{}'", name);
-  const auto metadata = body_->run(what, admin::fetch_metadata(body_->handle(), admin::TopicNames{name}));
-  if (!metadata) return std::unexpected(metadata.error());
-  const auto& topic = metadata->topics.at(name);
-  if (!topic) return admin_error(topic.error(), what);
-  TopicFacts facts{.name = name, .id = topic->id.to_text(), .is_internal = topic->is_internal};
-  for (const auto& one : topic->partitions)
-    facts.partitions.push_back(
-        {.leader = one.leader, .leader_epoch = one.leader_epoch, .replicas = one.replicas, .in_sync = one.isr});
-  return facts;
+  HW_ASSIGN(Metadata metadata, read_metadata(*body_, describing_topic(name), admin::TopicNames{name}));
+  return std::move(metadata.topics.at(name));
 }
 
+Result<Metadata> Admin::describe_topics(const std::set<std::string>& names) {
+  return read_metadata(*body_, "Describing topics", names);
+}
+
+Result<Metadata> Admin::describe_all_topics() { return read_metadata(*body_, "Listing topics", std::nullopt); }
+
 Result<void> Admin::create_topic(const NewTopic& topic) {
-  const admin::NewTopic wanted{.name = topic.name,
-                               .partitions = topic.partitions.value_or(-1),
-                               .replication_factor = topic.replicas.value_or(-1),
-                               .configs = {topic.settings.begin(), topic.settings.end()}};
-  const auto id =
-      body_->run(fmt::format("Creating topic '{}'", topic.name), admin::create_topic(body_->handle(), wanted));
-  if (!id) return std::unexpected(id.error());
+  HW_TRY(body_->run(fmt::format("Creating topic '{}'", topic.name),
+                    admin::create_topic(body_->handle(), topic_to_create(topic))));
+  return {};
+}
+
+Result<void> Admin::validate_topic(const NewTopic& topic) {
+  HW_TRY(body_->run(fmt::format("Creating topic '{}'", topic.name),
+                    admin::validate_new_topic(body_->handle(), topic_to_create(topic))));
   return {};
 }
 
@@ -52,35 +118,47 @@ Result<void> Admin::add_partitions(const std::string& topic, std::int32_t total)
 Result<Offsets> Admin::delete_records(const Offsets& below) {
   std::map<admin::Partition, std::int64_t> wanted;
   for (const auto& [partition, offset] : below) wanted[from_program(partition)] = offset;
-  const auto results = body_->wait(admin::delete_records(body_->handle(), wanted, admin::Leaderless::wait));
-  const Result<void> status = all_succeeded(results, "Deleting records of");
-  if (!status) return std::unexpected(status.error());
+  const auto results = body_->convert_each(
+      "Deleting records of", body_->wait(admin::delete_records(body_->handle(), wanted, body_->leaderless())));
+  HW_TRY(first_error(results));
   Offsets starts;
-  for (const auto& [partition, start] : results) starts[to_program(partition)] = *start;
+  for (const auto& [partition, start] : results) starts[partition] = *start;
   return starts;
 }
 
-Result<Settings> Admin::describe_settings(Owner owner, const std::string& name) {
-  const auto entries =
-      body_->run(fmt::format("Describing the settings of '{}'", name),
-                 admin::describe_config(body_->handle(), {static_cast<admin::ConfigKind>(owner), name}));
-  if (!entries) return std::unexpected(entries.error());
-  Settings settings;
-  for (const admin::ConfigEntry& entry : *entries) {
-    Setting& setting = settings[entry.name];
-    if (entry.value) setting.value = *entry.value;
-    setting.is_default = entry.source == api::ConfigSource::by_default;
-    setting.is_read_only = entry.read_only;
-    setting.is_sensitive = entry.sensitive;
+Results<Partition, std::int64_t> Admin::list_offsets(const Partitions& partitions, std::int64_t timestamp) {
+  return body_->convert_each(
+      "Listing the offsets of",
+      body_->wait(admin::list_offsets(body_->handle(), from_program(partitions), timestamp, body_->leaderless())));
+}
+
+Result<Settings> Admin::describe_settings(Owner owner, const std::string& name, const SettingQuery& query) {
+  return std::move(describe_settings_of(owner, {name}, query).at(name));
+}
+
+Results<std::string, Settings> Admin::describe_settings_of(Owner owner, const std::set<std::string>& names,
+                                                           const SettingQuery& query) {
+  std::set<admin::ConfigResource> resources;
+  for (const std::string& name : names) resources.insert({static_cast<admin::ConfigKind>(owner), name});
+  Results<std::string, Settings> results;
+  for (const auto& [resource, entries] :
+       body_->wait(admin::describe_configs(body_->handle(), std::move(resources), {query.keys, query.with_synonyms}))) {
+    if (entries) {
+      results[resource.name] = settings_of(*entries);
+    } else {
+      results[resource.name] =
+          admin_error(entries.error(), body_->label(fmt::format("Describing the settings of '{}'", resource.name)));
+    }
   }
-  return settings;
+  return results;
 }
 
 Result<void> Admin::change_settings(Owner owner, const std::string& name, const SettingChanges& changes) {
-  std::vector<admin::ConfigChange> list;
-  for (const auto& [key, value] : changes) list.push_back({key, value});
-  return body_->run(fmt::format("Changing the settings of '{}'", name),
-                    admin::alter_config(body_->handle(), {static_cast<admin::ConfigKind>(owner), name}, list));
+  return send_settings(*body_, admin::alter_config, owner, name, changes);
+}
+
+Result<void> Admin::validate_settings(Owner owner, const std::string& name, const SettingChanges& changes) {
+  return send_settings(*body_, admin::validate_config_changes, owner, name, changes);
 }
 
 }  // namespace highwater::kafka
