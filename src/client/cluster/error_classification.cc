@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "client/cluster/errors.h"
+#include "protocol/api/retriable_errors.h"
 
 namespace highwater::client {
 namespace {
@@ -130,24 +131,10 @@ Rule api_rule(ApiKey key, ErrorCode code) {
 }  // namespace
 
 ErrorAction classify(ErrorCode code) {
-  using enum ErrorCode;
-  if (code == none) return ErrorAction::none;
-  if (is_among(code, {coordinator_not_available, not_coordinator})) return ErrorAction::find_coordinator;
-  // InvalidMetadataException
-  if (is_among(code, {unknown_topic_or_partition, leader_not_available, not_leader_or_follower, replica_not_available,
-                      network_exception, kafka_storage_error, listener_not_found, fenced_leader_epoch,
-                      preferred_leader_not_available, eligible_leaders_not_available, election_not_needed,
-                      unknown_topic_id, inconsistent_topic_id}))
-    return ErrorAction::refresh_metadata;
-  // Any other RetriableException
-  if (is_among(code,
-               {corrupt_message, request_timed_out, coordinator_load_in_progress, not_enough_replicas,
-                not_enough_replicas_after_append, not_controller, concurrent_transactions, fetch_session_id_not_found,
-                invalid_fetch_session_epoch, unknown_leader_epoch, offset_not_available, unstable_offset_commit,
-                throttling_quota_exceeded, fetch_session_topic_id_error, share_session_not_found,
-                invalid_share_session_epoch, share_session_limit_reached}))
-    return ErrorAction::retry;
-  return ErrorAction::fail;
+  if (code == ErrorCode::none) return ErrorAction::none;
+  if (api::is_stale_coordinator(code)) return ErrorAction::find_coordinator;
+  if (api::is_stale_metadata(code)) return ErrorAction::refresh_metadata;
+  return api::is_retriable(code) ? ErrorAction::retry : ErrorAction::fail;
 }
 
 ErrorAction classify(ApiKey api, ErrorCode code) {
