@@ -22,12 +22,21 @@ export interface KafkaRecord {
 
 type Cursor = [partition: number, first: number, end: number][];
 
+/** With the id, the server refuses offsets of a topic that has been deleted or created again. */
+interface Place {
+  cursor: Cursor | null;
+  topic_id?: string;
+}
+
+const TOPIC_IS_GONE = 410;
+
 interface SearchPage {
   records: KafkaRecord[];
   scanned: number;
   unavailable: number[];
   cursor: Cursor | null;
   bounds: Cursor;
+  topic_id: string;
 }
 
 interface TailLine {
@@ -35,6 +44,7 @@ interface TailLine {
   skipped: number;
   cursor: Cursor;
   error?: string;
+  final?: boolean;
 }
 
 interface State {
@@ -53,10 +63,10 @@ const INITIAL: State = { records: [], scanned: 0, skipped: 0, unavailable: [], c
 
 type Update = (change: (last: State) => Partial<State>) => void;
 
-async function loadPage(path: string, cursor: Cursor | null, signal: AbortSignal, update: Update) {
+async function loadPage(path: string, place: Place, signal: AbortSignal, update: Update) {
   update(() => ({ isLoading: true, error: undefined }));
   try {
-    const page = await api<SearchPage>("POST", path, { cursor }, { signal });
+    const page = await api<SearchPage>("POST", path, place, { signal });
     update((last) => ({
       records: [...last.records, ...page.records].slice(-RECORDS_MAX),
       scanned: last.scanned + page.scanned,
@@ -70,14 +80,15 @@ async function loadPage(path: string, cursor: Cursor | null, signal: AbortSignal
   }
 }
 
-async function follow(path: string, start: Cursor, signal: AbortSignal, update: Update) {
-  let cursor = start;
+async function follow(path: string, start: Place, signal: AbortSignal, update: Update) {
+  let cursor = start.cursor;
   while (!signal.aborted) {
     try {
-      const response = await send("POST", path, { cursor }, { signal });
+      const response = await send("POST", path, { ...start, cursor }, { signal });
       update(() => ({ error: undefined }));
       for await (const batch of lines(response)) {
         for (const line of batch.map((text) => JSON.parse(text) as TailLine)) {
+          if (line.error && line.final) throw new ApiError(line.error, TOPIC_IS_GONE, line);
           if (line.error) throw new Error(line.error);
           cursor = line.cursor;
           const fresh = line.records.reverse().sort((a, b) => b.timestamp - a.timestamp);
@@ -89,7 +100,9 @@ async function follow(path: string, start: Cursor, signal: AbortSignal, update: 
         }
       }
     } catch (caught) {
-      update(() => ({ error: asError(caught) }));
+      const error = asError(caught);
+      update(() => ({ error }));
+      if (error.status === TOPIC_IS_GONE) return;
     }
     await new Promise((resolve) => setTimeout(resolve, 2000));
   }
@@ -99,7 +112,7 @@ async function follow(path: string, start: Cursor, signal: AbortSignal, update: 
 export function useRecords(path: string, search: string, isLive: boolean) {
   const [state, setState] = useState(INITIAL);
   const [version, setVersion] = useState(0);
-  const [run, setRun] = useState<{ signal: AbortSignal; update: Update; bounds: Cursor }>();
+  const [run, setRun] = useState<{ signal: AbortSignal; update: Update; start: Place }>();
   const reload = useCallback(() => setVersion((last) => last + 1), []);
 
   useEffect(() => {
@@ -108,8 +121,9 @@ export function useRecords(path: string, search: string, isLive: boolean) {
     const update: Update = (change) => !signal.aborted && setState((last) => ({ ...last, ...change(last) }));
     setState(INITIAL);
     setRun(undefined);
-    void loadPage(`${path}/search?${search}`, null, signal, update).then(
-      (page) => page && !signal.aborted && setRun({ signal, update, bounds: page.bounds }),
+    void loadPage(`${path}/search?${search}`, { cursor: null }, signal, update).then(
+      (page) =>
+        page && !signal.aborted && setRun({ signal, update, start: { cursor: page.bounds, topic_id: page.topic_id } }),
     );
     addEventListener("records-changed", reload);
     return () => {
@@ -123,7 +137,7 @@ export function useRecords(path: string, search: string, isLive: boolean) {
     const abort = new AbortController();
     void follow(
       `${path}/tail?${search}`,
-      run.bounds,
+      run.start,
       abort.signal,
       (change) => !abort.signal.aborted && run.update(change),
     );
@@ -131,6 +145,8 @@ export function useRecords(path: string, search: string, isLive: boolean) {
   }, [path, search, isLive, run]);
 
   const loadMore = () =>
-    run && !state.isLoading && loadPage(`${path}/search?${search}`, state.cursor, run.signal, run.update);
+    run &&
+    !state.isLoading &&
+    loadPage(`${path}/search?${search}`, { ...run.start, cursor: state.cursor }, run.signal, run.update);
   return { ...state, reload, loadMore };
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "io/linux/clock.h"
 
 namespace highwater::console {
@@ -13,16 +14,13 @@ constexpr Duration client_idle_time = Duration::from_seconds(60);
 }  // namespace
 
 kafka::Result<AdminPtr> AdminPool::acquire(const std::string& user_id, const kafka::Config& config) {
-  std::unique_ptr<kafka::AdminBody> client = take(user_id);
+  std::unique_ptr<kafka::Admin> client = take(user_id);
   if (!client) {
-    const auto settings = kafka::read_admin_settings(config);
-    if (!settings) return std::unexpected(settings.error());
-    auto loop = kafka::Loop::start();
-    if (!loop) return std::unexpected(loop.error());
-    client = std::make_unique<kafka::AdminBody>(*settings, std::move(*loop));
+    HW_ASSIGN(kafka::Admin opened, kafka::Admin::open(config, runtime_));
+    client = std::make_unique<kafka::Admin>(std::move(opened));
   }
-  return AdminPtr(client.release(), [this, user_id](kafka::AdminBody* used) {
-    release({user_id, std::unique_ptr<kafka::AdminBody>(used), io::read_monotonic()});
+  return AdminPtr(client.release(), [this, user_id](kafka::Admin* used) {
+    release({user_id, std::unique_ptr<kafka::Admin>(used), io::read_monotonic()});
   });
 }
 
@@ -34,7 +32,7 @@ void AdminPool::close_idle() {
     closing.splice(closing.end(), idle_, std::prev(idle_.end()));
 }
 
-std::unique_ptr<kafka::AdminBody> AdminPool::take(const std::string& user_id) {
+std::unique_ptr<kafka::Admin> AdminPool::take(const std::string& user_id) {
   const std::lock_guard lock(mutex_);
   const auto found = std::ranges::find(idle_, user_id, &Idle::user_id);
   if (found == idle_.end()) return nullptr;

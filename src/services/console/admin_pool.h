@@ -1,19 +1,25 @@
 // Admin clients by user. A request has a client to itself, so that a slow call delays no other request. Thread-safe.
 #pragma once
 
+#include <highwater/admin.h>
+#include <highwater/runtime.h>
+
 #include <list>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
-#include "client/library/admin_body.h"
+#include "foundation/base/time.h"
 
 namespace highwater::console {
 
-using AdminPtr = std::shared_ptr<kafka::AdminBody>;
+using AdminPtr = std::shared_ptr<kafka::Admin>;
 
 class AdminPool {
  public:
+  explicit AdminPool(kafka::Runtime runtime) : runtime_(std::move(runtime)) {}
+
   // The client returns to the pool when it is released, which must be before the pool is destroyed.
   kafka::Result<AdminPtr> acquire(const std::string& user_id, const kafka::Config& config);
   void close_idle();
@@ -21,13 +27,14 @@ class AdminPool {
  private:
   struct Idle {
     std::string user_id;
-    std::unique_ptr<kafka::AdminBody> client;
+    std::unique_ptr<kafka::Admin> client;
     Instant since;
   };
 
-  std::unique_ptr<kafka::AdminBody> take(const std::string& user_id);
+  std::unique_ptr<kafka::Admin> take(const std::string& user_id);
   void release(Idle idle);
 
+  kafka::Runtime runtime_;
   std::mutex mutex_;
   std::list<Idle> idle_;  // the most recent first
 };

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "client/admin/offsets.h"
-
 namespace highwater::console {
 namespace {
 
@@ -22,6 +20,7 @@ int status_of_code(api::ErrorCode code) {
       {non_empty_group, 409},
       {unknown_member_id, 409},
       {group_subscribed_to_topic, 409},
+      {unknown_topic_id, 410},
       {message_too_large, 413},
       {security_disabled, 501},
       {sasl_authentication_failed, 502},
@@ -53,8 +52,9 @@ bool has_long_parameter(const http::Request& request) {
 
 std::unexpected<http::Response> refuse(const kafka::Error& error) { return refuse(status_of_error(error), error.text); }
 
-std::unexpected<http::Response> refuse(const admin::Error& error, std::string_view what) {
-  return refuse(kafka::admin_error(error, what).error());
+Reply changed(const kafka::Result<void>& result) {
+  if (!result) return refuse(result.error());
+  return Json::object();
 }
 
 http::Response as_data(http::Response response) {
@@ -64,63 +64,58 @@ http::Response as_data(http::Response response) {
   return response;
 }
 
-admin::Client Call::client() const {
-  admin::Client handle = body->handle();
-  handle.options.unreachable_timeout = Duration::from_seconds(3);
-  return handle;
+kafka::Admin Call::admin(std::optional<std::string> label) const {
+  return client->with(
+      {.unreachable_timeout = kafka::Milliseconds(3000), .waits_for_leaders = false, .label = std::move(label)});
 }
 
-admin::Client Call::client_without_retries() const {
-  admin::Client handle = client();
-  handle.options.retries = 0;
-  return handle;
+kafka::Admin Call::admin_without_retries(std::optional<std::string> label) const {
+  return admin(std::move(label)).with({.retries = 0});
 }
 
-Reply Call::change(std::string_view what, io::Task<admin::Status> task) const {
-  if (const auto status = body->run(what, std::move(task)); !status) return refuse(status.error());
-  return Json::object();
+void Call::audit(std::string_view change, std::string object) {
+  action = change;
+  objects.push_back(std::move(object));
 }
 
-Outcome<admin::Metadata> Call::all_topics() const {
-  auto metadata = run("Listing topics", admin::fetch_metadata(client(), std::nullopt));
+Outcome<kafka::Metadata> Call::all_topics() const {
+  auto metadata = checked(admin().describe_all_topics());
   if (metadata) std::erase_if(metadata->topics, [](const auto& entry) { return !entry.second; });
   return metadata;
 }
 
-Outcome<admin::TopicDescription> Call::topic(const std::string& name) const {
-  const std::string what = fmt::format("Describing topic '{}'", name);
-  auto metadata = run(what, admin::fetch_metadata(client(), admin::TopicNames{name}));
-  if (!metadata) return std::unexpected(metadata.error());
-  const auto found = metadata->topics.find(name);
-  if (found == metadata->topics.end() ||
-      (!found->second && found->second.error().is(api::ErrorCode::unknown_topic_or_partition)))
+Outcome<kafka::TopicFacts> Call::topic(const std::string& name) const {
+  auto found = admin().describe_topic(name);
+  if (!found && has_code(found.error(), api::ErrorCode::unknown_topic_or_partition))
     return refuse(404, fmt::format("Topic '{}' does not exist.", name));
-  if (!found->second) return refuse(found->second.error(), what);
-  return std::move(*found->second);
+  return checked(std::move(found));
 }
 
-std::map<admin::Partition, Offset> Call::offsets(admin::Partitions partitions, std::int64_t timestamp) const {
-  admin::Client handle = client();
-  handle.options.retries = 1;  // a pooled connection may have been closed
-  std::map<admin::Partition, Offset> found;
-  for (const auto& [partition, offset] :
-       wait(admin::list_offsets(handle, std::move(partitions), timestamp, admin::Leaderless::fail)))
+kafka::Offsets Call::offsets(const kafka::Partitions& partitions, std::int64_t timestamp) const {
+  kafka::Offsets found;
+  // One retry, because a pooled connection may have been closed.
+  for (const auto& [partition, offset] : admin().with({.retries = 1}).list_offsets(partitions, timestamp))
     if (offset) found.emplace_hint(found.end(), partition, *offset);
   return found;
 }
 
-admin::Partitions partitions_of(const admin::TopicDescription& topic) {
-  admin::Partitions partitions;
+std::string name_of(const kafka::Partition& partition) {
+  return fmt::format("{}-{}", partition.topic, partition.index);
+}
+
+kafka::Partitions partitions_of(const kafka::TopicFacts& topic) {
+  kafka::Partitions partitions;
   for (const auto& partition : topic.partitions) partitions.insert({topic.name, partition.index});
   return partitions;
 }
 
-Json offset_json(const std::map<admin::Partition, Offset>& offsets, const admin::Partition& partition) {
+Json offset_json(const kafka::Offsets& offsets, const kafka::Partition& partition) {
   const auto found = offsets.find(partition);
   return found == offsets.end() ? Json() : Json(found->second);
 }
 
-Api::Api(services::Context& context) : context_(context), config_(context.client_config()), sessions_(context) {
+Api::Api(services::Context& context)
+    : context_(context), config_(context.client_config()), sessions_(context), clients_(context.runtime()) {
   // Somebody is waiting for the page.
   config_.emplace("request.timeout.ms", "10000");
   config_.emplace("default.api.timeout.ms", "15000");  // allows a second attempt if a broker hangs
@@ -132,15 +127,17 @@ Api::Api(services::Context& context) : context_(context), config_(context.client
   router.add("POST", "/api/logout", [this](const auto& request) { return as_data(sessions_.log_out(request)); }, open);
 }
 
-void Api::add(std::string_view method, std::string_view pattern, Handler handler) {
+void Api::add(std::string_view method, std::string_view pattern, Handler handler, http::Audit audit) {
   const auto respond = [this, handler = std::move(handler)](const http::Request& request) {
     auto call = begin_call(request);
     if (!call) return as_data(std::move(call.error()));
     Reply reply = handler(*call);
+    write_audit(*call, reply);
     return as_data(reply ? http::Response::json(200, *reply) : std::move(reply.error()));
   };
   // Open for the frame, which knows no cookies: begin_call() checks the login.
-  context_.router().add(method, fmt::format("/api{}", pattern), respond, {.access = http::Access::open});
+  context_.router().add(method, fmt::format("/api{}", pattern), respond,
+                        {.access = http::Access::open, .audit = audit});
 }
 
 void Api::add_stream(std::string_view method, std::string_view pattern, StreamHandler handler) {
@@ -150,7 +147,7 @@ void Api::add_stream(std::string_view method, std::string_view pattern, StreamHa
     if (!outcome) exchange->respond(as_data(std::move(outcome.error())));
   };
   context_.router().add_async(method, fmt::format("/api{}", pattern), respond,
-                              {.run = http::Run::thread, .access = http::Access::open});
+                              {.run = http::Run::thread, .access = http::Access::open, .audit = http::Audit::denials});
 }
 
 Outcome<Call> Api::begin_call(const http::Request& request) {
@@ -161,7 +158,13 @@ Outcome<Call> Api::begin_call(const http::Request& request) {
   kafka::Config config = caller->user->client_config(config_);
   auto client = clients_.acquire(caller->user->id(), config);
   if (!client) return refuse(client.error());
-  return Call{request, std::move(*caller), std::move(config), std::move(*client)};
+  return Call{request, std::move(*caller), std::move(config), context_.runtime(), std::move(*client)};
+}
+
+void Api::write_audit(const Call& call, const Reply& reply) {
+  using enum services::AuditEvent::Outcome;
+  const auto outcome = reply ? done : reply.error().status == 403 ? denied : failed;
+  for (const std::string& object : call.objects) context_.audit(call.request, {call.action, object, outcome});
 }
 
 }  // namespace highwater::console

@@ -2,16 +2,18 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <string_view>
+#include <vector>
 
-#include "client/admin/topics.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/try.h"
+#include "protocol/api/error_code.h"
 #include "services/console/admin_pool.h"
 #include "services/console/input.h"
 #include "services/console/sessions.h"
 
 namespace highwater::console {
-
-namespace admin = client::admin;
 
 template <class T>
 using Outcome = Result<T, http::Response>;
@@ -19,45 +21,45 @@ using Reply = Outcome<Json>;
 
 // With the HTTP status that fits the error.
 std::unexpected<http::Response> refuse(const kafka::Error& error);
-std::unexpected<http::Response> refuse(const admin::Error& error, std::string_view what);
+
+template <class T>
+Outcome<T> checked(kafka::Result<T> result) {
+  if (!result) return refuse(result.error());
+  return std::move(*result);
+}
+// For a change without a result: an empty object.
+Reply changed(const kafka::Result<void>& result);
+
+inline bool has_code(const kafka::Error& error, api::ErrorCode code) { return error.code == api::wire_code(code); }
 
 // One request.
 struct Call {
   const http::Request& request;
   Caller caller;
   kafka::Config config;  // for the caller's Kafka clients
-  AdminPtr body;
+  kafka::Runtime runtime;
+  AdminPtr client;
   Input input{request};
+  // For the audit log, if the path does not name what is changed: one line for each object.
+  std::string_view action = {};
+  std::vector<std::string> objects = {};
 
-  admin::Client client() const;
+  // `label` starts the texts of its errors.
+  kafka::Admin admin(std::optional<std::string> label = {}) const;
   // For figures that a page can do without while a broker is down.
-  admin::Client client_without_retries() const;
+  kafka::Admin admin_without_retries(std::optional<std::string> label = {}) const;
+  void audit(std::string_view change, std::string object);
 
-  template <class T>
-  T wait(io::Task<T> task) const {
-    return body->wait(std::move(task));
-  }
-  template <class T>
-  Outcome<T> run(std::string_view what, io::Task<admin::Result<T>> task) const {
-    auto result = body->run(what, std::move(task));
-    if (!result) return refuse(result.error());
-    if constexpr (std::is_void_v<T>) {
-      return {};
-    } else {
-      return std::move(*result);
-    }
-  }
-  // For a change without a result.
-  Reply change(std::string_view what, io::Task<admin::Status> task) const;
-
-  Outcome<admin::Metadata> all_topics() const;
-  Outcome<admin::TopicDescription> topic(const std::string& name) const;
+  Outcome<kafka::Metadata> all_topics() const;
+  Outcome<kafka::TopicFacts> topic(const std::string& name) const;
   // Omits the partitions whose leader does not respond.
-  std::map<admin::Partition, Offset> offsets(admin::Partitions partitions, std::int64_t timestamp) const;
+  kafka::Offsets offsets(const kafka::Partitions& partitions, std::int64_t timestamp) const;
 };
 
-admin::Partitions partitions_of(const admin::TopicDescription& topic);
-Json offset_json(const std::map<admin::Partition, Offset>& offsets, const admin::Partition& partition);
+// As orders-0.
+std::string name_of(const kafka::Partition& partition);
+kafka::Partitions partitions_of(const kafka::TopicFacts& topic);
+Json offset_json(const kafka::Offsets& offsets, const kafka::Partition& partition);
 
 template <class Items>
 Json json_array(const Items& items) {
@@ -71,12 +73,7 @@ Json json_or_null(const std::optional<T>& value) {
   return value ? Json(*value) : Json();
 }
 
-// The first error of a change to several partitions, or an empty object.
-template <class T>
-Reply all_changed(const admin::Results<admin::Partition, T>& results, const std::string& what) {
-  if (const auto status = kafka::all_succeeded(results, what); !status) return refuse(status.error());
-  return Json::object();
-}
+inline Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
 class Api {
  public:
@@ -87,7 +84,9 @@ class Api {
   explicit Api(services::Context& context);
 
   // Patterns are relative to /api.
-  void add(std::string_view method, std::string_view pattern, Handler handler);
+  void add(std::string_view method, std::string_view pattern, Handler handler,
+           http::Audit audit = http::Audit::changes);
+  // For routes that only read.
   void add_stream(std::string_view method, std::string_view pattern, StreamHandler handler);
 
   Sessions& sessions() { return sessions_; }
@@ -95,6 +94,7 @@ class Api {
 
  private:
   Outcome<Call> begin_call(const http::Request& request);
+  void write_audit(const Call& call, const Reply& reply);
 
   services::Context& context_;
   kafka::Config config_;

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
+#include <cmath>
 #include <functional>
 
 #include "io/linux/clock.h"
@@ -14,138 +14,117 @@ namespace {
 constexpr std::size_t reassignments_max = 10'000;
 constexpr std::size_t listed_moves_max = 1000;
 constexpr Range throttle_range{1024, INT64_MAX};
+constexpr Duration step_interval = Duration::from_ms(500);
 // Until every broker shows a throttle that was just set.
 constexpr Duration throttle_delay = Duration::from_seconds(2);
 
-Outcome<balance::Plan> plan_for(Call& call) {
+Outcome<kafka::RebalancePlan> plan_for(Call& call) {
   Input& input = call.input;
   const Json& body = input.body();
   const std::vector<NodeId> drained = input.ids(body, "drain");
-  const std::int64_t seconds = input.optional_integer(body, "sample_seconds", {0, 10}).value_or(1);
-  const auto percent =
-      input.optional_integer(body, "max_disk_percent", {0, 100}).value_or(balance::default_disk_percent_max);
+  kafka::RebalanceOptions options{.drain = {drained.begin(), drained.end()}};
+  if (const auto seconds = input.optional_integer(body, "sample_seconds", {0, 10}))
+    options.sample = kafka::Milliseconds(*seconds * 1000);
+  if (const auto percent = input.optional_integer(body, "max_disk_percent", {0, 100}))
+    options.max_disk_percent = static_cast<std::int32_t>(*percent);
   if (input.failed()) return input.error();
-  auto cluster = call.run("Measuring the brokers", balance::survey(call.client(), Duration::from_seconds(seconds)));
-  if (!cluster) return std::unexpected(cluster.error());
-  auto plan = balance::plan_with_drain(std::move(*cluster), {drained.begin(), drained.end()},
-                                       static_cast<std::int32_t>(percent));
-  if (!plan) return refuse(409, plan.error().text);
-  return std::move(*plan);
+  kafka::Admin admin = call.admin();
+  auto plan = kafka::plan_rebalance(admin, options);
+  if (!plan && has_code(plan.error(), api::ErrorCode::invalid_replica_assignment))
+    return refuse(409, plan.error().text);
+  return checked(std::move(plan));
 }
 
+Json load_json(const kafka::RebalancePlan::Load& load) {
+  return Json::object({{"bytes", load.bytes},
+                       {"replicas", load.replicas},
+                       {"leaders", load.leaders},
+                       {"leader_bytes_per_second", std::llround(load.leader_bytes_per_second)}});
+}
+
+std::string_view state_of(const kafka::RebalancePlan::Node& broker) {
+  if (broker.is_drained) return "draining";
+  if (!broker.is_up) return "down";
+  return broker.is_cordoned ? "cordoned" : "up";
+}
+
+Json move_json(const kafka::ReplicaMove& move) {
+  return Json::object({{"topic", move.partition.topic},
+                       {"partition", move.partition.index},
+                       {"current", json_array(move.from)},
+                       {"replicas", json_array(move.to)},
+                       {"bytes_to_copy", move.bytes_to_copy}});
+}
+
+// In the format of `highwater balance --json`.
 Reply preview_plan(Call& call) {
-  const auto plan = plan_for(call);
-  if (!plan) return std::unexpected(plan.error());
-  return balance::to_json(*plan, listed_moves_max);
-}
-
-// A broker that does not respond is left out.
-balance::DiskReports source_reports(const Call& call, const std::map<NodeId, admin::Partitions>& by_source) {
-  balance::DiskReports reports;
-  for (const auto& [id, partitions] : by_source)
-    if (auto report = call.wait(balance::report_disks(call.client_without_retries(), id, partitions)))
-      reports[id] = std::move(*report);
-  return reports;
+  HW_ASSIGN(const auto plan, plan_for(call));
+  Json brokers = Json::array(), partitions = Json::array();
+  for (const auto& broker : plan.brokers)
+    brokers.push(Json::object({{"id", broker.id},
+                               {"rack", text_or_null(broker.rack)},
+                               {"state", state_of(broker)},
+                               {"before", load_json(broker.before)},
+                               {"after", load_json(broker.after)}}));
+  std::int64_t bytes = 0;
+  for (const kafka::ReplicaMove& move : plan.moves) {
+    bytes += move.bytes_to_copy;
+    if (partitions.size() < listed_moves_max) partitions.push(move_json(move));
+  }
+  return Json::object({{"version", 1},
+                       {"moves", plan.moves.size()},
+                       {"elections", plan.elections.size()},
+                       {"bytes_to_copy", bytes},
+                       {"notes", json_array(plan.notes)},
+                       {"brokers", brokers},
+                       {"partitions", partitions}});
 }
 
 // The reassignments in progress, whoever started them.
-Json copies_json(const Call& call, const admin::Reassignments& running) {
-  std::vector<balance::Move> moves;
-  std::map<NodeId, admin::Partitions> by_source;
-  for (const auto& [partition, reassignment] : running) {
-    if (moves.size() == listed_moves_max) break;
-    for (const NodeId id : moves.emplace_back(balance::move_of(partition, reassignment)).from)
-      by_source[id].insert(partition);
-  }
-  const balance::DiskReports sources = source_reports(call, by_source);
-  auto arrived = call.wait(balance::bytes_arrived(call.client(), moves));
+Json copies_json(const Call& call, const std::map<kafka::Partition, kafka::Reassignment>& running) {
+  const auto end = std::next(running.begin(), static_cast<std::ptrdiff_t>(std::min(running.size(), listed_moves_max)));
+  kafka::Admin admin = call.admin();
   Json list = Json::array();
-  for (balance::Move& move : moves) {
-    for (const NodeId id : move.from)
-      if (sources.contains(id)) move.bytes = std::max(move.bytes, sources.at(id).size_of(move.partition));
-    list.push(Json::object({{"topic", move.partition.topic},
-                            {"partition", move.partition.index},
-                            {"current", json_array(move.from)},
-                            {"replicas", json_array(move.to)},
-                            {"bytes_to_copy", move.bytes_to_copy()},
-                            {"bytes_copied", std::min(arrived[move.partition], move.bytes_to_copy())}}));
-  }
+  for (const kafka::ReplicaMove& move : kafka::measure_reassignments(admin, {running.begin(), end}))
+    list.push(move_json(move)).add("bytes_copied", move.bytes_copied);
   return list;
 }
 
-// Returns whether anything needed a throttle. Unknown partitions are left for the controller to refuse.
-admin::Result<bool> set_throttle(const Call& call, const admin::ReplicaTargets& targets, std::int64_t rate) {
-  admin::TopicNames names;
-  for (const auto& [partition, target] : targets)
-    if (target) names.insert(partition.topic);
-  if (names.empty()) return false;
-  const auto metadata = call.wait(admin::fetch_metadata(call.client(), names));
-  if (!metadata) return std::unexpected(metadata.error());
-  std::vector<balance::Move> moves;
-  names.clear();
-  for (const auto& [name, topic] : metadata->topics) {
-    if (!topic) continue;
-    for (const auto& partition : topic->partitions) {
-      const auto target = targets.find({name, partition.index});
-      if (target == targets.end() || !target->second) continue;
-      // A replica that an earlier reassignment is still adding counts as new.
-      balance::Move move{{name, partition.index}, partition.isr, *target->second};
-      std::erase_if(move.to, [](NodeId id) { return id < 0; });
-      if (move.added().empty()) continue;
-      moves.push_back(std::move(move));
-      names.insert(name);
-    }
+bool is_denied(const kafka::Error& error) {
+  return has_code(error, api::ErrorCode::cluster_authorization_failed) ||
+         has_code(error, api::ErrorCode::topic_authorization_failed);
+}
+
+kafka::ReplicaTargets read_targets(Input& input) {
+  kafka::ReplicaTargets targets;
+  for (const Json& entry : input.list(input.body(), "partitions")) {
+    auto& target = targets[{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))}];
+    if (!entry["replicas"].is_null()) target = input.ids(entry, "replicas");
   }
-  if (moves.empty()) return false;
-  const auto configs = call.wait(balance::read_throttles(call.client(), names));
-  if (!configs) return std::unexpected(configs.error());
-  const auto edits = balance::throttle_edits(*configs, moves, rate, balance::Owner::manual);
-  if (const auto set = call.wait(balance::edit_configs(call.client(), edits)); !set)
-    return std::unexpected(set.error());
-  return true;
-}
-
-bool is_denied(const admin::Error& error) {
-  return error.is(api::ErrorCode::cluster_authorization_failed) || error.is(api::ErrorCode::topic_authorization_failed);
-}
-
-admin::Client impatient_client(const AdminPtr& user) {
-  admin::Client client = user->handle();
-  client.options.unreachable_timeout = Duration::from_seconds(3);
-  return client;
+  return targets;
 }
 
 }  // namespace
 
-Balancing::Balancing(Api& api) {
-  api.add("POST", "/balance/plan", preview_plan);
+Balancing::Balancing(Api& api, const kafka::Runtime& runtime) : task_(runtime.create_task([this] { return step(); })) {
+  api.add("POST", "/balance/plan", preview_plan, http::Audit::denials);
   api.add("POST", "/balance", std::bind_front(&Balancing::post_plan, this));
   api.add("DELETE", "/balance", std::bind_front(&Balancing::stop_plan, this));
   api.add("GET", "/balance", std::bind_front(&Balancing::get_progress, this));
   api.add("POST", "/reassignments", std::bind_front(&Balancing::post_reassignments, this));
 }
 
-void Balancing::run() {
-  for (;;) {
-    {
-      std::unique_lock lock(status_mutex_);
-      if (stopping_.wait_for(lock, std::chrono::milliseconds(500), [this] { return is_stopping_; })) return;
-    }
-    const std::lock_guard lock(work_mutex_);
-    if (execution_ != nullptr) {
-      advance_plan();
-    } else if (throttle_user_ != nullptr) {
-      remove_throttle();
+kafka::Milliseconds Balancing::step() {
+  const kafka::BlockingScope blocking;  // a request may hold the mutex while it waits for the cluster
+  const std::lock_guard lock(work_mutex_);
+  if (io::read_monotonic() >= next_step_) {
+    if (rebalance_) {
+      advance_plan(*rebalance_);
+    } else if (throttle_user_) {
+      remove_throttle(*throttle_user_);
     }
   }
-}
-
-void Balancing::stop() {
-  {
-    const std::lock_guard lock(status_mutex_);
-    is_stopping_ = true;
-  }
-  stopping_.notify_all();
+  return rebalance_ || throttle_user_ ? kafka::Milliseconds(step_interval.ms()) : kafka::Task::until_woken;
 }
 
 Balancing::Status Balancing::status() {
@@ -153,58 +132,54 @@ Balancing::Status Balancing::status() {
   return status_;
 }
 
-void Balancing::advance_plan() {
-  if (status().state == "stopping") execution_->stop_early();
-  const auto is_complete = plan_user_->run("Balancing", execution_->step());
+void Balancing::advance_plan(kafka::Rebalance& rebalance) {
+  if (status().state == "stopping") rebalance.stop_early();
+  const auto is_complete = rebalance.step();
   const std::lock_guard lock(status_mutex_);
-  status_.progress = execution_->progress();
+  status_.progress = rebalance.progress();
   if (is_complete && !*is_complete) return;
   if (is_complete) {
     status_.state = status_.progress.moves_done == status_.progress.moves ? "done" : "stopped";
   } else {
     status_.state = "failed";
     status_.error = is_complete.error().text;
-    throttle_user_ = plan_user_;
+    throttle_user_ = std::move(plan_user_);
   }
-  execution_.reset();
+  rebalance_.reset();
   plan_user_.reset();
 }
 
-// Highwater's controller would do this too, but Apache Kafka's does not.
-void Balancing::remove_throttle() {
+void Balancing::remove_throttle(kafka::Admin& user) {
   if (io::read_monotonic() - throttled_at_ < throttle_delay) return;
-  const admin::Client client = impatient_client(throttle_user_);
-  const auto running = throttle_user_->wait(admin::list_reassignments(client));
-  if (running ? !running->empty() : !running.error().from_broker()) return;
-  if (running)
-    if (const auto configs = throttle_user_->wait(balance::read_throttles(client, {})))
-      if (const auto removed = throttle_user_->wait(balance::edit_configs(client, balance::release_edits(*configs)));
-          !removed && !removed.error().from_broker())
-        return;
-  throttle_user_.reset();
+  const auto removed = kafka::remove_throttles(user);
+  // A broker's refusal is final; a connection may come back.
+  if (removed ? *removed : removed.error().code != 0) throttle_user_.reset();
 }
 
 Reply Balancing::post_plan(Call& call) {
   const auto throttle = call.input.optional_integer(call.input.body(), "throttle", throttle_range);
-  const auto plan = plan_for(call);
-  if (!plan) return std::unexpected(plan.error());
+  HW_ASSIGN(const auto plan, plan_for(call));
+  std::string object = fmt::format("{} moves", plan.moves.size());
+  for (const auto& broker : plan.brokers)
+    if (broker.is_drained) object += fmt::format(", draining broker {}", broker.id);
+  call.audit("BALANCE", std::move(object));
+  kafka::Admin admin = call.admin();
   const std::lock_guard work(work_mutex_);
-  const auto running = call.run("Listing reassignments", admin::list_reassignments(call.client()));
-  if (!running) return std::unexpected(running.error());
-  if (execution_ != nullptr || !running->empty())
-    return refuse(409, "Replicas are being moved. Wait until that has ended.");
+  HW_ASSIGN(const auto running, checked(admin.list_reassignments()));
+  if (rebalance_ || !running.empty()) return refuse(409, "Replicas are being moved. Wait until that has ended.");
   Json warnings = Json::array();
-  for (const auto& [id, cordoned] : call.wait(balance::cordon_leaving_brokers(call.client(), *plan)))
+  for (const auto& [id, cordoned] : kafka::cordon_drained_brokers(admin, plan))
     if (!cordoned) warnings.push(fmt::format("Broker {} could not be cordoned and may get new replicas.", id));
-  auto execution =
-      std::make_unique<balance::Execution>(call.client(), *plan, throttle.value_or(balance::default_throttle));
+  HW_ASSIGN(auto rebalance, checked(kafka::Rebalance::open(admin, plan, throttle.value_or(kafka::default_throttle))));
   // The first step is taken here, so that the caller learns of missing rights.
-  if (const auto started = call.run("Balancing", execution->step()); !started) return std::unexpected(started.error());
+  HW_TRY(checked(rebalance.step()));
   const std::lock_guard lock(status_mutex_);
-  status_ = {"running", "", execution->progress()};
-  execution_ = std::move(execution);
-  plan_user_ = call.body;
-  return Json::object({{"moves", plan->moves.size()}, {"warnings", warnings}});
+  status_ = {"running", "", rebalance.progress()};
+  rebalance_ = std::move(rebalance);
+  plan_user_ = std::move(admin);
+  next_step_ = io::read_monotonic() + step_interval;
+  task_.wake();
+  return Json::object({{"moves", plan.moves.size()}, {"warnings", warnings}});
 }
 
 Reply Balancing::stop_plan(Call& call) {
@@ -217,7 +192,7 @@ Reply Balancing::stop_plan(Call& call) {
 }
 
 Reply Balancing::get_progress(Call& call) {
-  const auto running = call.run("Listing reassignments", admin::list_reassignments(call.client()));
+  const auto running = checked(call.admin().list_reassignments());
   if (!running) return std::unexpected(running.error());
   const Status now = status();
   return Json::object({{"state", now.state},
@@ -233,26 +208,27 @@ Reply Balancing::get_progress(Call& call) {
 // The format of kafka-reassign-partitions. A partition without replicas cancels its reassignment.
 Reply Balancing::post_reassignments(Call& call) {
   Input& input = call.input;
-  admin::ReplicaTargets targets;
-  for (const Json& entry : input.list(input.body(), "partitions")) {
-    auto& target = targets[{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))}];
-    if (!entry["replicas"].is_null()) target = input.ids(entry, "replicas");
-  }
+  const kafka::ReplicaTargets targets = read_targets(input);
   const auto rate = input.optional_integer(input.body(), "throttle", throttle_range);
   if (targets.empty() || targets.size() > reassignments_max)
     input.reject(fmt::format("\"partitions\" needs 1 to {} entries.", reassignments_max));
   if (input.failed()) return input.error();
+  for (const auto& [partition, target] : targets)
+    if (call.objects.empty() || call.objects.back() != partition.topic)
+      call.audit("REASSIGN PARTITIONS", partition.topic);
+  kafka::Admin admin = call.admin();
   const std::lock_guard work(work_mutex_);
-  const auto is_throttled = set_throttle(call, targets, rate.value_or(balance::default_throttle));
+  const auto is_throttled = kafka::throttle_reassignments(admin, targets, rate.value_or(kafka::default_throttle));
   // The right to reassign does not include the right to configure.
-  if (!is_throttled && (rate || !is_denied(is_throttled.error())))
-    return refuse(is_throttled.error(), "Setting the throttle");
+  if (!is_throttled && (rate || !is_denied(is_throttled.error()))) return refuse(is_throttled.error());
   if (is_throttled.value_or(false)) {
-    throttle_user_ = call.body;
+    throttle_user_ = call.admin();
     throttled_at_ = io::read_monotonic();
+    task_.wake();
   }
-  Reply reply = all_changed(call.wait(admin::alter_reassignments(call.client(), targets)), "Changing the replicas of");
-  if (reply && !is_throttled) reply->add("warning", "No throttle is set, because you may not change configurations.");
+  for (const auto& [partition, result] : admin.change_reassignments(targets)) HW_TRY(changed(result));
+  Json reply = Json::object();
+  if (!is_throttled) reply.add("warning", "No throttle is set, because you may not change configurations.");
   return reply;
 }
 

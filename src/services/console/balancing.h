@@ -1,13 +1,14 @@
-// The routes that move replicas, and the thread that follows them: it carries out a balancing plan batch by batch, and
+// The routes that move replicas, and the task that follows them: it carries out a balancing plan batch by batch, and
 // removes the throttle of a reassignment when that has ended. It acts as the user who started the work. Thread-safe.
 #pragma once
 
-#include <condition_variable>
-#include <memory>
+#include <highwater/maintenance.h>
+#include <highwater/runtime.h>
+
 #include <mutex>
+#include <optional>
 #include <string>
 
-#include "client/balance/execution.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
@@ -15,18 +16,16 @@ namespace highwater::console {
 class Balancing {
  public:
   // `api` must outlive this.
-  explicit Balancing(Api& api);
+  Balancing(Api& api, const kafka::Runtime& runtime);
 
-  // For a thread of its own. Returns after stop().
-  void run();
   // Moves that have begun go on in the cluster.
-  void stop();
+  void stop() { task_.stop(); }
 
  private:
   struct Status {
     std::string state = "idle";  // or running, stopping, stopped, done, failed
     std::string error;
-    balance::Progress progress;
+    kafka::RebalanceProgress progress;
 
     bool is_active() const { return state == "running" || state == "stopping"; }
   };
@@ -36,19 +35,21 @@ class Balancing {
   Reply get_progress(Call& call);
   Reply post_reassignments(Call& call);
   Status status();
-  void advance_plan();
-  void remove_throttle();
+  kafka::Milliseconds step();
+  void advance_plan(kafka::Rebalance& rebalance);
+  void remove_throttle(kafka::Admin& user);
 
   std::mutex work_mutex_;  // held during requests to the cluster; taken before status_mutex_
-  AdminPtr plan_user_;
-  std::unique_ptr<balance::Execution> execution_;
-  AdminPtr throttle_user_;
+  std::optional<kafka::Rebalance> rebalance_;
+  std::optional<kafka::Admin> plan_user_;      // set together with rebalance_
+  std::optional<kafka::Admin> throttle_user_;  // set while a throttle is still to be removed
+  Instant next_step_;                          // none runs earlier
   Instant throttled_at_;
 
   std::mutex status_mutex_;
   Status status_;
-  bool is_stopping_ = false;
-  std::condition_variable stopping_;
+
+  kafka::Task task_;  // last: its step uses all of the above
 };
 
 }  // namespace highwater::console

@@ -1,29 +1,56 @@
 // Health, brokers, and the configuration of brokers and topics.
 #include <fmt/core.h>
+#include <highwater/maintenance.h>
 
-#include "client/admin/configs.h"
-#include "client/health/health.h"
 #include "foundation/base/whole_number.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
 namespace {
 
+std::string_view status_name(kafka::ClusterHealth::Status status) {
+  using enum kafka::ClusterHealth::Status;
+  if (status == healthy) return "healthy";
+  return status == degraded ? "degraded" : "critical";
+}
+
+// In the format of `highwater status --json`.
 Reply get_health(Call& call) {
-  const auto health = call.run("Checking the cluster", client::health::check_health(call.client()));
-  if (!health) return std::unexpected(health.error());
-  return client::health::to_json(*health);
+  kafka::Admin admin = call.admin();
+  HW_ASSIGN(const auto health, checked(kafka::check_health(admin)));
+  Json brokers = Json::array(), problems = Json::array();
+  for (const auto& node : health.brokers)
+    brokers.push(Json::object({{"id", node.broker.id},
+                               {"host", node.broker.host},
+                               {"port", node.broker.port},
+                               {"rack", text_or_null(node.broker.rack)},
+                               {"state", node.state},
+                               {"leaders", node.leaders},
+                               {"replicas", node.replicas},
+                               {"disk_used_percent", json_or_null(node.disk_used_percent)}}));
+  for (const auto& problem : health.problems)
+    problems.push(Json::object({{"severity", status_name(problem.severity)},
+                                {"code", problem.code},
+                                {"summary", problem.summary},
+                                {"count", problem.count},
+                                {"examples", json_array(problem.examples)}}));
+  return Json::object({{"status", status_name(health.status)},
+                       {"cluster_id", health.cluster_id},
+                       {"controller", health.controller == no_node ? Json() : Json(health.controller)},
+                       {"topics", health.topics},
+                       {"partitions", health.partitions},
+                       {"brokers", brokers},
+                       {"problems", problems},
+                       {"skipped", json_array(health.skipped)}});
 }
 
 Reply get_quorum(Call& call) {
-  const auto quorum = call.run("Describing the quorum", admin::describe_quorum(call.client_without_retries()));
-  if (!quorum) return std::unexpected(quorum.error());
+  HW_ASSIGN(const auto quorum, checked(call.admin_without_retries().describe_quorum()));
   Json voters = Json::array();
-  for (const auto& voter : quorum->voters)
-    voters.push(Json::object({{"id", voter.id}, {"log_end", voter.log_end_offset}}));
-  return Json::object({{"leader", quorum->leader},
-                       {"epoch", quorum->epoch},
-                       {"high_watermark", quorum->high_watermark},
+  for (const auto& voter : quorum.voters) voters.push(Json::object({{"id", voter.id}, {"log_end", voter.log_end}}));
+  return Json::object({{"leader", quorum.leader},
+                       {"epoch", quorum.epoch},
+                       {"high_watermark", quorum.high_watermark},
                        {"voters", voters}});
 }
 
@@ -34,17 +61,15 @@ Outcome<NodeId> broker_id(const std::string& text) {
 }
 
 Reply get_directories(Call& call) {
-  const auto id = broker_id(call.request.parameter("name"));
-  if (!id) return std::unexpected(id.error());
-  const auto directories =
-      call.run("Describing log directories", admin::describe_log_dirs(call.client_without_retries(), *id));
-  if (!directories) return std::unexpected(directories.error());
+  HW_ASSIGN(const NodeId id, broker_id(call.request.parameter("name")));
+  HW_ASSIGN(const auto directories,
+            checked(call.admin_without_retries("Describing log directories").describe_log_directories(id)));
   Json list = Json::array();
-  for (const auto& directory : *directories) {
+  for (const auto& directory : directories) {
     std::int64_t bytes = 0;
-    for (const auto& log : directory.logs) bytes += log.size_bytes;
+    for (const auto& log : directory.logs) bytes += log.bytes;
     list.push(Json::object({{"path", directory.path},
-                            {"online", directory.code == api::ErrorCode::none},
+                            {"online", !directory.error},
                             {"logs", directory.logs.size()},
                             {"bytes", bytes},
                             {"total_bytes", directory.total_bytes},
@@ -53,46 +78,41 @@ Reply get_directories(Call& call) {
   return list;
 }
 
-Outcome<admin::ConfigResource> config_resource(const Call& call, admin::ConfigKind kind) {
+Outcome<std::string> owner_name(const Call& call, kafka::Owner owner) {
   const std::string& name = call.request.parameter("name");
-  if (kind == admin::ConfigKind::broker)
-    if (const auto id = broker_id(name); !id) return std::unexpected(id.error());
-  return admin::ConfigResource{kind, name};
+  if (owner == kafka::Owner::broker) HW_TRY(broker_id(name));
+  return name;
 }
 
-std::string_view source_name(api::ConfigSource source) {
-  using enum api::ConfigSource;
+std::string_view source_name(kafka::SettingSource source) {
+  using enum kafka::SettingSource;
   if (source == topic) return "topic";
   if (source == this_broker) return "broker";
   if (source == all_brokers) return "cluster";
   return source == file ? "file" : "default";
 }
 
-Reply get_config(admin::ConfigKind kind, Call& call) {
-  const auto resource = config_resource(call, kind);
-  if (!resource) return std::unexpected(resource.error());
-  const auto entries = call.run("Describing the configuration", admin::describe_config(call.client(), *resource));
-  if (!entries) return std::unexpected(entries.error());
+Reply get_config(kafka::Owner owner, Call& call) {
+  HW_ASSIGN(const std::string name, owner_name(call, owner));
+  HW_ASSIGN(const auto settings, checked(call.admin("Describing the configuration").describe_settings(owner, name)));
   Json list = Json::array();
-  for (const auto& entry : *entries)
-    list.push(Json::object({{"name", entry.name},
-                            {"value", json_or_null(entry.value)},
-                            {"source", source_name(entry.source)},
-                            {"sensitive", entry.sensitive},
-                            {"read_only", entry.read_only}}));
+  for (const auto& [key, setting] : settings)
+    list.push(Json::object({{"name", key},
+                            {"value", json_or_null(setting.value)},
+                            {"source", source_name(setting.source)},
+                            {"sensitive", setting.is_sensitive},
+                            {"read_only", setting.is_read_only}}));
   return list;
 }
 
-Reply change_config(admin::ConfigKind kind, Call& call) {
-  const auto resource = config_resource(call, kind);
-  if (!resource) return std::unexpected(resource.error());
-  std::vector<admin::ConfigChange> changes;
+Reply change_config(kafka::Owner owner, Call& call) {
+  HW_ASSIGN(const std::string name, owner_name(call, owner));
+  kafka::SettingChanges changes;
   const Json& body = call.input.body();
-  for (const auto& member : call.input.members(body, "config"))
-    changes.push_back({member.key, call.input.optional_text(member)});
+  for (const auto& member : call.input.members(body, "config")) changes[member.key] = call.input.optional_text(member);
   if (changes.empty()) call.input.reject("\"config\" needs at least one key.");
   if (call.input.failed()) return call.input.error();
-  return call.change("Changing the configuration", admin::alter_config(call.client(), *resource, changes));
+  return changed(call.admin("Changing the configuration").change_settings(owner, name, changes));
 }
 
 }  // namespace
@@ -101,10 +121,10 @@ void add_cluster_routes(Api& api) {
   api.add("GET", "/health", get_health);
   api.add("GET", "/quorum", get_quorum);
   api.add("GET", "/brokers/{name}/directories", get_directories);
-  api.add("GET", "/brokers/{name}/config", std::bind_front(get_config, admin::ConfigKind::broker));
-  api.add("PATCH", "/brokers/{name}/config", std::bind_front(change_config, admin::ConfigKind::broker));
-  api.add("GET", "/topics/{name}/config", std::bind_front(get_config, admin::ConfigKind::topic));
-  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, admin::ConfigKind::topic));
+  api.add("GET", "/brokers/{name}/config", std::bind_front(get_config, kafka::Owner::broker));
+  api.add("PATCH", "/brokers/{name}/config", std::bind_front(change_config, kafka::Owner::broker));
+  api.add("GET", "/topics/{name}/config", std::bind_front(get_config, kafka::Owner::topic));
+  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, kafka::Owner::topic));
 }
 
 }  // namespace highwater::console

@@ -3,9 +3,6 @@
 
 #include <algorithm>
 
-#include "client/admin/groups.h"
-#include "client/admin/offsets.h"
-#include "client/admin/share_groups.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
@@ -13,29 +10,22 @@ namespace {
 
 constexpr std::size_t groups_with_lag_max = 500;
 
-using OffsetMap = std::map<admin::Partition, Offset>;
-
-Outcome<OffsetMap> committed_offsets(const Call& call, admin::Client client, const std::string& group) {
-  const auto committed = call.run(fmt::format("Fetching the offsets of group '{}'", group),
-                                  admin::list_group_offsets(client, group, client::Stability::any));
-  if (!committed) return std::unexpected(committed.error());
-  OffsetMap offsets;
-  for (const auto& [partition, entry] : *committed) offsets[partition] = entry.offset;
-  return offsets;
+Outcome<kafka::Offsets> committed_offsets(kafka::Admin admin, const std::string& group) {
+  return checked(admin.group_offsets(group, kafka::Admin::Pending::ignore));
 }
 
-void add_keys(const OffsetMap& offsets, admin::Partitions& partitions) {
+void add_keys(const kafka::Offsets& offsets, kafka::Partitions& partitions) {
   for (const auto& [partition, offset] : offsets) partitions.insert(partition);
 }
 
-std::optional<std::int64_t> lag_of(const OffsetMap& committed, const OffsetMap& ends,
-                                   const admin::Partition& partition) {
+std::optional<std::int64_t> lag_of(const kafka::Offsets& committed, const kafka::Offsets& ends,
+                                   const kafka::Partition& partition) {
   if (!committed.contains(partition) || !ends.contains(partition)) return std::nullopt;
   return std::max<std::int64_t>(ends.at(partition) - committed.at(partition), 0);
 }
 
 Reply get_groups(Call& call) {
-  const auto groups = call.run("Listing groups", admin::list_groups(call.client()));
+  const auto groups = checked(call.admin().list_groups());
   if (!groups) return std::unexpected(groups.error());
   Json list = Json::array();
   for (const auto& group : *groups)
@@ -44,7 +34,7 @@ Reply get_groups(Call& call) {
   return list;
 }
 
-using PartitionLags = std::map<admin::Partition, std::optional<std::int64_t>>;
+using PartitionLags = std::map<kafka::Partition, std::optional<std::int64_t>>;
 
 Json lag_summary(const std::string& group, const PartitionLags& partitions) {
   std::map<std::string, std::optional<std::int64_t>> lags;  // unknown if a partition's is
@@ -59,8 +49,7 @@ Json lag_summary(const std::string& group, const PartitionLags& partitions) {
 
 // The broker computes these, because records above the start offset may be acknowledged already.
 Outcome<PartitionLags> share_lags(const Call& call, const std::string& group) {
-  const auto offsets = call.run(fmt::format("Fetching the offsets of group '{}'", group),
-                                admin::list_share_group_offsets(call.client_without_retries(), group));
+  const auto offsets = checked(call.admin_without_retries().share_group_offsets(group));
   if (!offsets) return std::unexpected(offsets.error());
   PartitionLags lags;
   for (const auto& [partition, offset] : *offsets)
@@ -71,10 +60,10 @@ Outcome<PartitionLags> share_lags(const Call& call, const std::string& group) {
 // Each group costs a request, so this covers only the first groups that match the search.
 Reply get_group_lags(Call& call) {
   const std::string search = http::to_lower(call.input.query("search"));
-  const auto groups = call.run("Listing groups", admin::list_groups(call.client()));
+  const auto groups = checked(call.admin().list_groups());
   if (!groups) return std::unexpected(groups.error());
-  std::map<std::string, OffsetMap> committed;
-  admin::Partitions partitions;
+  std::map<std::string, kafka::Offsets> committed;
+  kafka::Partitions partitions;
   std::map<std::string, PartitionLags> lags;
   std::size_t matches = 0;
   for (const auto& group : *groups) {
@@ -85,13 +74,13 @@ Reply get_group_lags(Call& call) {
       if (found) lags[group.id] = std::move(*found);
       continue;
     }
-    auto offsets = committed_offsets(call, call.client_without_retries(), group.id);
+    auto offsets = committed_offsets(call.admin_without_retries(), group.id);
     if (!offsets && offsets.error().status == 504) return std::unexpected(offsets.error());
     if (!offsets) continue;
     add_keys(*offsets, partitions);
     committed[group.id] = std::move(*offsets);
   }
-  const OffsetMap ends = call.offsets(partitions, kafka::latest);
+  const kafka::Offsets ends = call.offsets(partitions, kafka::latest);
   for (const auto& [group, offsets] : committed) {
     PartitionLags& group_lags = lags[group];
     for (const auto& [partition, offset] : offsets) group_lags[partition] = lag_of(offsets, ends, partition);
@@ -104,25 +93,24 @@ Reply get_group_lags(Call& call) {
 Reply get_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
-  const auto group = call.run(fmt::format("Describing group '{}'", id), admin::describe_group(call.client(), id));
+  const auto group = checked(call.admin().describe_group(id));
   if (!group) return std::unexpected(group.error());
-  if (group->state == "Dead") return refuse(404, fmt::format("Group '{}' does not exist.", id));
-  const auto committed = committed_offsets(call, call.client(), id);
+  const auto committed = committed_offsets(call.admin(), id);
   if (!committed) return std::unexpected(committed.error());
 
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   add_keys(*committed, partitions);
-  std::map<admin::Partition, std::string> owners;
+  std::map<kafka::Partition, std::string> owners;
   Json members = Json::array();
   for (const auto& member : group->members) {
-    for (const auto& partition : member.assignment) owners[*partitions.insert(partition).first] = member.id;
+    for (const auto& partition : member.partitions) owners[*partitions.insert(partition).first] = member.id;
     members.push(Json::object({{"id", member.id},
-                               {"instance_id", json_or_null(member.instance_id)},
+                               {"instance_id", text_or_null(member.instance_id)},
                                {"client_id", member.client_id},
                                {"host", member.host},
-                               {"partitions", member.assignment.size()}}));
+                               {"partitions", member.partitions.size()}}));
   }
-  const OffsetMap ends = call.offsets(partitions, kafka::latest);
+  const kafka::Offsets ends = call.offsets(partitions, kafka::latest);
   Json offsets = Json::array();
   for (const auto& partition : partitions)
     offsets.push(Json::object({{"topic", partition.topic},
@@ -132,7 +120,7 @@ Reply get_group(Call& call) {
                                {"lag", json_or_null(lag_of(*committed, ends, partition))},
                                {"member", owners.contains(partition) ? Json(owners.at(partition)) : Json()}}));
   return Json::object({{"id", id},
-                       {"type", group->type == admin::GroupType::consumer ? "consumer" : "classic"},
+                       {"type", http::to_lower(group->type)},
                        {"state", group->state},
                        {"assignor", group->assignor},
                        {"coordinator", group->coordinator},
@@ -141,9 +129,9 @@ Reply get_group(Call& call) {
 }
 
 // Without a topic: the partitions that have a committed offset.
-Outcome<admin::Partitions> reset_scope(const Call& call, const OffsetMap& committed,
+Outcome<kafka::Partitions> reset_scope(const Call& call, const kafka::Offsets& committed,
                                        const std::optional<std::string>& name, std::optional<std::int64_t> index) {
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   if (name) {
     const auto topic = call.topic(*name);
     if (!topic) return std::unexpected(topic.error());
@@ -171,19 +159,19 @@ Reply preview_reset(Call& call) {
   const auto index = input.optional_integer(body, "partition");
   if (input.failed()) return input.error();
 
-  const auto committed = committed_offsets(call, call.client(), id);
+  const auto committed = committed_offsets(call.admin(), id);
   if (!committed) return std::unexpected(committed.error());
   const auto partitions = reset_scope(call, *committed, topic, index);
   if (!partitions) return std::unexpected(partitions.error());
-  const OffsetMap starts = call.offsets(*partitions, kafka::earliest);
-  const OffsetMap found = to == "time" ? call.offsets(*partitions, value) : starts;
-  const OffsetMap ends = call.offsets(*partitions, kafka::latest);
+  const kafka::Offsets starts = call.offsets(*partitions, kafka::earliest);
+  const kafka::Offsets found = to == "time" ? call.offsets(*partitions, value) : starts;
+  const kafka::Offsets ends = call.offsets(*partitions, kafka::latest);
   Json offsets = Json::array();
   for (const auto& partition : *partitions) {
     if (!starts.contains(partition) || !ends.contains(partition) || !found.contains(partition))
-      return refuse(503, fmt::format("The leader of {} is not available.", partition.text()));
+      return refuse(503, fmt::format("The leader of {} is not available.", name_of(partition)));
     if (to == "shift" && !committed->contains(partition))
-      return refuse(400, fmt::format("{} has no committed offset to shift.", partition.text()));
+      return refuse(400, fmt::format("{} has no committed offset to shift.", name_of(partition)));
     const Offset end = ends.at(partition);
     Offset target = to == "offset" ? value : found.at(partition);
     if (to == "latest" || target == no_offset) target = end;
@@ -200,13 +188,14 @@ Reply preview_reset(Call& call) {
 Reply put_offsets(Call& call) {
   Input& input = call.input;
   const std::string id = input.required_query("id");
-  OffsetMap offsets;
+  kafka::Offsets offsets;
   for (const Json& entry : input.list(input.body(), "offsets"))
     offsets[{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))}] =
         input.integer(entry, "offset", non_negative);
   if (offsets.empty()) input.reject("\"offsets\" needs at least one entry.");
   if (input.failed()) return input.error();
-  Reply reply = all_changed(call.wait(admin::alter_group_offsets(call.client(), id, offsets)), "Setting the offset of");
+  call.audit("SET GROUP OFFSETS", id);
+  Reply reply = changed(call.admin("Setting the offset of").set_group_offsets(id, offsets));
   if (!reply && reply.error().status == 409) return refuse(409, "The group has active members. Stop them first.");
   return reply;
 }
@@ -215,18 +204,16 @@ Reply remove_offsets(Call& call) {
   const std::string id = call.input.required_query("id");
   const std::string name = call.input.required_query("topic");
   if (call.input.failed()) return call.input.error();
-  const auto topic = call.topic(name);
-  if (!topic) return std::unexpected(topic.error());
-  const admin::Partitions partitions = partitions_of(*topic);
-  const auto results = call.run("Deleting offsets", admin::delete_group_offsets(call.client(), id, partitions));
-  if (!results) return std::unexpected(results.error());
-  return all_changed(*results, "Deleting the offset of");
+  call.audit("DELETE GROUP OFFSETS", fmt::format("{} for topic {}", id, name));
+  HW_ASSIGN(const auto topic, call.topic(name));
+  return changed(call.admin("Deleting offsets").delete_group_offsets(id, partitions_of(topic)));
 }
 
 Reply remove_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
-  return call.change(fmt::format("Deleting group '{}'", id), admin::delete_group(call.client(), id));
+  call.audit("DELETE GROUP", id);
+  return changed(call.admin().delete_group(id));
 }
 
 }  // namespace
@@ -236,7 +223,7 @@ void add_group_routes(Api& api) {
   api.add("GET", "/group-lags", get_group_lags);
   api.add("GET", "/group", get_group);
   api.add("DELETE", "/group", remove_group);
-  api.add("POST", "/group/reset-preview", preview_reset);
+  api.add("POST", "/group/reset-preview", preview_reset, http::Audit::denials);
   api.add("PUT", "/group/offsets", put_offsets);
   api.add("DELETE", "/group/offsets", remove_offsets);
 }

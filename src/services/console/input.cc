@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "foundation/base/whole_number.h"
+#include "http/server/json_body.h"
 #include "http/server/options.h"
 
 namespace highwater::console {
@@ -15,8 +16,12 @@ std::unexpected<http::Response> refuse(int status, std::string_view message) {
 
 const Json& Input::body() {
   if (body_) return *body_;
-  auto parsed = Json::parse(request_.body, {.max_depth = 16, .max_values = 500'000});
-  if (!parsed) reject("The request body is not valid JSON: " + parsed.error().text);
+  auto parsed = http::parse_json_body(request_, {.max_depth = 16, .max_values = 500'000});
+  if (!parsed && !failed()) {
+    const http::Rejection& refusal = parsed.error();
+    status_ = refusal.status;
+    error_ = status_ == 400 ? "The request body is not valid JSON: " + refusal.message : refusal.message;
+  }
   body_ = parsed ? std::move(*parsed) : Json();
   if (!body_->is_object()) reject("The request body must be a JSON object.");
   return *body_;
@@ -89,7 +94,7 @@ void Input::reject(std::string message) {
   if (error_.empty()) error_ = std::move(message);
 }
 
-std::unexpected<http::Response> Input::error() const { return refuse(400, error_); }
+std::unexpected<http::Response> Input::error() const { return refuse(status_, error_); }
 
 std::optional<std::int64_t> Input::in_range(std::optional<std::int64_t> value, std::string_view key, Range range) {
   if (value && *value >= range.min && *value <= range.max) return value;

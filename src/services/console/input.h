@@ -58,6 +58,7 @@ class Input {
   const http::Request& request_;
   std::optional<Json> body_;
   std::string error_;
+  int status_ = 400;  // of error_
 };
 
 std::unexpected<http::Response> refuse(int status, std::string_view message);

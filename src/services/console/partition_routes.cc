@@ -3,9 +3,7 @@
 
 #include <algorithm>
 
-#include "client/admin/replicas.h"
 #include "services/console/api.h"
-#include "services/console/log_ends.h"
 #include "services/console/placement.h"
 
 namespace highwater::console {
@@ -14,18 +12,18 @@ namespace {
 constexpr std::int64_t map_rows_max = 500;
 constexpr std::size_t planned_partitions_max = 10'000;
 
-using MapRows = std::map<admin::Partition, const admin::PartitionDescription*>;
+using MapRows = std::map<kafka::Partition, const kafka::PartitionFacts*>;
 
 // Includes the brokers that are down: fenced ones, and those known only from replica lists.
-Json map_brokers(const Call& call, const admin::Metadata& metadata) {
+Json map_brokers(const Call& call, const kafka::Metadata& metadata) {
   struct Column {
-    std::optional<std::string> rack;
+    std::string rack;
     bool is_up = false;
     std::size_t leaders = 0, replicas = 0;
   };
   std::map<NodeId, Column> columns;
-  if (const auto cluster = call.wait(admin::describe_cluster(call.client(), admin::FencedBrokers::include)))
-    for (const auto& node : cluster->nodes) columns[node.id].rack = node.rack;
+  if (const auto cluster = call.admin().describe_cluster(kafka::Admin::Fenced::include))
+    for (const auto& node : cluster->brokers) columns[node.id].rack = node.rack;
   for (const auto& node : metadata.brokers) columns[node.id] = {node.rack, true};
   for (const auto& [name, topic] : metadata.topics) {
     for (const auto& partition : topic->partitions) {
@@ -36,33 +34,36 @@ Json map_brokers(const Call& call, const admin::Metadata& metadata) {
   Json brokers = Json::array();
   for (const auto& [id, column] : columns)
     brokers.push(Json::object({{"id", id},
-                               {"rack", json_or_null(column.rack)},
+                               {"rack", text_or_null(column.rack)},
                                {"up", column.is_up},
                                {"leaders", column.leaders},
                                {"replicas", column.replicas}}));
   return brokers;
 }
 
-Json map_rows(const Call& call, const MapRows& rows) {
-  admin::Partitions partitions;
-  ReplicasByBroker replicas;
+Json map_rows(const Call& call, const MapRows& rows, const std::vector<kafka::Broker>& live) {
+  kafka::Partitions partitions;
+  std::map<NodeId, kafka::Partitions> replicas;
   for (const auto& [partition, description] : rows) {
     partitions.insert(partition);
     for (const NodeId broker : description->replicas) replicas[broker].insert(partition);
   }
+  std::erase_if(replicas,
+                [&](const auto& entry) { return std::ranges::count(live, entry.first, &kafka::Broker::id) == 0; });
   const auto starts = call.offsets(partitions, kafka::earliest);
   const auto high_watermarks = call.offsets(partitions, kafka::latest);
   // Last, so that a replica in sync never appears to be behind the high watermark.
-  LogEnds ends = call.wait(list_log_ends(call.client(), std::move(replicas)));
+  const auto ends = call.admin().list_log_ends(replicas);
   Json list = Json::array();
   for (const auto& [partition, description] : rows) {
     Json log_ends = Json::object();
-    for (const auto& [broker, offset] : ends[partition]) log_ends.add(std::to_string(broker), offset);
+    for (const auto& [broker, offsets] : ends)
+      if (offsets.contains(partition)) log_ends.add(std::to_string(broker), offsets.at(partition));
     list.push(Json::object({{"topic", partition.topic},
                             {"partition", partition.index},
                             {"leader", description->leader == no_node ? Json() : Json(description->leader)},
                             {"replicas", json_array(description->replicas)},
-                            {"isr", json_array(description->isr)},
+                            {"isr", json_array(description->in_sync)},
                             {"log_start", offset_json(starts, partition)},
                             {"high_watermark", offset_json(high_watermarks, partition)},
                             {"log_ends", log_ends}}));
@@ -70,11 +71,11 @@ Json map_rows(const Call& call, const MapRows& rows) {
   return list;
 }
 
-Outcome<admin::Metadata> metadata_of(const Call& call, const admin::TopicNames& names) {
-  auto metadata = call.run("Describing topics", admin::fetch_metadata(call.client(), names));
+Outcome<kafka::Metadata> metadata_of(const Call& call, const std::set<std::string>& names) {
+  auto metadata = checked(call.admin().describe_topics(names));
   if (!metadata) return metadata;
   for (const auto& [name, topic] : metadata->topics)
-    if (!topic) return refuse(topic.error(), fmt::format("Describing topic '{}'", name));
+    if (!topic) return refuse(topic.error());
   return metadata;
 }
 
@@ -94,17 +95,19 @@ Reply get_partition_map(Call& call) {
   for (const auto& [name, topic] : metadata->topics) {
     if ((name.starts_with('_') && !with_internal) || !http::to_lower(name).contains(search)) continue;
     for (const auto& partition : topic->partitions) {
-      if (only_problems && partition.leader != no_node && partition.isr.size() == partition.replicas.size()) continue;
+      if (only_problems && partition.leader != no_node && partition.in_sync.size() == partition.replicas.size())
+        continue;
       if (total >= first && total < first + limit) rows[{name, partition.index}] = &partition;
       ++total;
     }
   }
-  return Json::object(
-      {{"brokers", map_brokers(call, *metadata)}, {"total", total}, {"partitions", map_rows(call, rows)}});
+  return Json::object({{"brokers", map_brokers(call, *metadata)},
+                       {"total", total},
+                       {"partitions", map_rows(call, rows, metadata->brokers)}});
 }
 
 Reply get_reassignments(Call& call) {
-  const auto moves = call.run("Listing reassignments", admin::list_reassignments(call.client()));
+  const auto moves = checked(call.admin().list_reassignments());
   if (!moves) return std::unexpected(moves.error());
   Json list = Json::array();
   for (const auto& [partition, move] : *moves)
@@ -116,18 +119,19 @@ Reply get_reassignments(Call& call) {
   return list;
 }
 
-Outcome<Racks> racks_of(const std::vector<NodeId>& ids, const std::vector<admin::Node>& live) {
+Outcome<Racks> racks_of(const std::vector<NodeId>& ids, const std::vector<kafka::Broker>& live) {
   Racks racks;
   for (const NodeId id : ids) {
-    const auto found = std::ranges::find(live, id, &admin::Node::id);
+    const auto found = std::ranges::find(live, id, &kafka::Broker::id);
     if (found == live.end()) return refuse(400, fmt::format("Broker {} is not available.", id));
-    racks[id] = found->rack.value_or("");
+    racks[id] = found->rack;
   }
   return racks;
 }
 
-Reply plan_moves(const admin::TopicDescriptions& topics, const Racks& racks, std::optional<std::size_t> replica_count) {
-  std::vector<admin::Partition> partitions;
+Reply plan_moves(const kafka::Results<std::string, kafka::TopicFacts>& topics, const Racks& racks,
+                 std::optional<std::size_t> replica_count) {
+  std::vector<kafka::Partition> partitions;
   Placement current;
   for (const auto& [name, topic] : topics) {
     for (const auto& partition : topic->partitions) {
@@ -153,7 +157,7 @@ Reply plan_moves(const admin::TopicDescriptions& topics, const Racks& racks, std
 Reply plan_reassignment(Call& call) {
   Input& input = call.input;
   const Json& body = input.body();
-  admin::TopicNames names;
+  std::set<std::string> names;
   for (const Json& name : input.list(body, "topics")) {
     if (!name.is_string() || name.text().size() > name_bytes_max) input.reject("\"topics\" must be topic names.");
     names.insert(name.text());
@@ -170,15 +174,9 @@ Reply plan_reassignment(Call& call) {
 }
 
 Reply elect_preferred_leaders(Call& call) {
-  const auto results =
-      call.run("Electing leaders", admin::elect_leaders(call.client(), admin::ElectionType::preferred, std::nullopt));
-  if (!results) return std::unexpected(results.error());
-  std::size_t elected = 0, failed = 0;
-  for (const auto& [partition, result] : *results) {
-    if (result) ++elected;
-    if (!result && !result.error().is(api::ErrorCode::election_not_needed)) ++failed;
-  }
-  return Json::object({{"elected", elected}, {"failed", failed}});
+  HW_ASSIGN(const auto results, checked(call.admin().elect_all_leaders(kafka::Admin::Election::preferred)));
+  const auto elected = std::ranges::count_if(results, [](const auto& entry) { return entry.second.has_value(); });
+  return Json::object({{"elected", elected}, {"failed", std::ssize(results) - elected}});
 }
 
 }  // namespace
@@ -186,7 +184,7 @@ Reply elect_preferred_leaders(Call& call) {
 void add_partition_routes(Api& api) {
   api.add("GET", "/partitions", get_partition_map);
   api.add("GET", "/reassignments", get_reassignments);
-  api.add("POST", "/reassignments/plan", plan_reassignment);
+  api.add("POST", "/reassignments/plan", plan_reassignment, http::Audit::denials);
   api.add("POST", "/elections", elect_preferred_leaders);
 }
 

@@ -38,13 +38,14 @@ Outcome<OptionalBytes> encode_field(Registries& registries, Call& call, const Js
   return std::move(*bytes);
 }
 
-kafka::Result<kafka::Delivered> deliver(kafka::Config config, const kafka::Record& record) {
+kafka::Result<kafka::Delivered> deliver(const Call& call, const kafka::Record& record) {
+  kafka::Config config = call.config;
   const std::string timeout = config["request.timeout.ms"];
   config.emplace("max.block.ms", timeout);
   config.emplace("delivery.timeout.ms", timeout);
   config.emplace("max.request.size", "16777216");  // the topic's own limit decides
   config["linger.ms"] = "0";
-  auto producer = kafka::Producer::open(config);
+  auto producer = kafka::Producer::open(config, call.runtime);
   if (!producer) return std::unexpected(producer.error());
   return producer->deliver(record);
 }
@@ -80,7 +81,7 @@ Reply produce_record(Registries& registries, Call& call) {
   headers.reserve(header_bytes.size());
   for (const auto& [name, bytes] : header_bytes) headers.push_back({name, bytes});
 
-  const auto delivered = deliver(call.config, {topic->name, *key, *value, headers, partition});
+  const auto delivered = deliver(call, {topic->name, *key, *value, headers, partition});
   if (!delivered) return refuse(delivered.error());
   return Json::object({{"partition", delivered->partition}, {"offset", delivered->offset}});
 }

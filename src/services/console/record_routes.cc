@@ -44,7 +44,7 @@ std::optional<OffsetRanges> read_cursor(Call& call) {
   return ranges;
 }
 
-void find_ranges(const Call& call, const admin::Partitions& partitions, std::string_view from, std::int64_t at,
+void find_ranges(const Call& call, const kafka::Partitions& partitions, std::string_view from, std::int64_t at,
                  Browse& browse) {
   const auto starts = call.offsets(partitions, from == "time" ? at : kafka::earliest);
   const auto ends = call.offsets(partitions, kafka::latest);
@@ -64,15 +64,20 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, std::string_vie
   const auto at = input.query_integer("at", non_negative);
   if (!at && (from == "offset" || from == "time")) input.reject("\"at\" is required with this value of \"from\".");
   const auto only = input.query_integer("partition");
-  const auto format = [&](std::string_view name) {
-    return input.query_choice(name, {"auto", "text", "hex", "integer", "double"});
+  const auto format = [&](std::string_view key) {
+    return input.query_choice(key, {"auto", "text", "hex", "integer", "double"});
   };
   RecordDecoder decoder(registries.of(call.caller), format("key_format"), format("value_format"));
+  // The topic that the cursor's offsets belong to.
+  const auto topic_id = call.request.body.empty() ? std::nullopt : input.optional_text(input.body(), "topic_id");
   if (input.failed()) return input.error();
 
-  const auto topic = call.topic(call.request.parameter("name"));
+  const std::string& name = call.request.parameter("name");
+  const auto topic = call.topic(name);
+  if (!topic && topic_id && topic.error().status == 404) return refuse(topic_is_gone(name, false));
   if (!topic) return std::unexpected(topic.error());
-  admin::Partitions partitions = partitions_of(*topic);
+  if (topic_id && topic_id != topic->id) return refuse(topic_is_gone(name, true));
+  kafka::Partitions partitions = partitions_of(*topic);
   if (only) std::erase_if(partitions, [&](const auto& partition) { return partition.index != *only; });
   if (partitions.empty()) return refuse(404, "The topic has no such partition.");
   // An empty topic is never fetched, so the broker would not tell.
@@ -83,7 +88,7 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, std::string_vie
   kafka::Config config = call.config;
   config["isolation.level"] = only_committed ? "read_committed" : "read_uncommitted";
   config["fetch.max.wait.ms"] = fetch_wait_ms;
-  auto reader = TopicReader::open(std::move(config), topic->name);
+  auto reader = TopicReader::open(std::move(config), call.runtime, *topic);
   if (!reader) return refuse(reader.error());
   Browse browse{{.newest_first = from == "newest", .filter = http::to_lower(input.query("filter"))},
                 std::move(*reader),
@@ -91,7 +96,7 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, std::string_vie
   find_ranges(call, partitions, from, at.value_or(0), browse);
   if (only_committed)
     if (const auto status = browse.reader.limit_to_stable(browse.ranges); !status) return refuse(status.error());
-  call.body.reset();  // a long read must not keep an admin client
+  call.client.reset();  // a long read must not keep an admin client
   return browse;
 }
 
@@ -116,7 +121,8 @@ Reply get_records(Registries& registries, Call& call) {
   Json reply = Json::object({{"scanned", page->scanned},
                              {"unavailable", json_array(browse->unavailable)},
                              {"cursor", page->remaining.empty() ? Json() : cursor_json(page->remaining)},
-                             {"bounds", cursor_json(browse->ranges)}});
+                             {"bounds", cursor_json(browse->ranges)},
+                             {"topic_id", browse->reader.topic_id()}});
   reply.add("records", std::move(page->records));
   return reply;
 }
@@ -180,7 +186,8 @@ Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& cal
   };
   exchange.begin(as_data({200, "application/x-ndjson"}));
   if (const auto status = browse->reader.read(browse->ranges, keep, send); !status)
-    exchange.write(Json::object({{"error", status.error().text}}).dump() + '\n');
+    exchange.write(Json::object({{"error", status.error().text}, {"final", is_topic_gone(status.error())}}).dump() +
+                   '\n');
   exchange.finish();
   return {};
 }
@@ -227,8 +234,8 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
 void add_record_routes(Api& api, Registries& registries) {
   const auto shared = std::ref(registries);
   api.add("GET", "/topics/{name}/records", std::bind_front(get_records, shared));
-  api.add("POST", "/topics/{name}/records", std::bind_front(produce_record, shared));
-  api.add("POST", "/topics/{name}/search", std::bind_front(get_records, shared));
+  api.add("POST", "/topics/{name}/records", std::bind_front(produce_record, shared), http::Audit::denials);
+  api.add("POST", "/topics/{name}/search", std::bind_front(get_records, shared), http::Audit::denials);
   api.add("GET", "/topics/{name}/record", std::bind_front(get_record, shared));
   api.add_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, std::ref(api.sessions()), shared));
   api.add_stream("GET", "/topics/{name}/export", std::bind_front(export_records, std::ref(api.sessions()), shared));

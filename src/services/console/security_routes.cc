@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
-#include "client/admin/acls.h"
-#include "client/admin/users.h"
+#include "foundation/crypto/scram.h"
 #include "protocol/api/acl_names.h"
 #include "services/console/api.h"
 
@@ -26,91 +26,95 @@ Enum read_acl_name(Input& input, const Json& entry, std::string_view key, std::s
   return first;
 }
 
+std::string_view acl_name(std::span<const std::string_view> all, auto value) {
+  return names::name_of(all, std::to_underlying(value));
+}
+
 Reply get_acls(Call& call) {
-  const auto bindings = call.run("Listing ACLs", admin::describe_acls(call.client(), std::nullopt));
-  if (!bindings) return std::unexpected(bindings.error());
+  HW_ASSIGN(const auto acls, checked(call.admin().list_acls()));
   Json list = Json::array();
-  for (const auto& [target, rules] : *bindings)
-    for (const auto& rule : rules)
-      list.push(
-          Json::object({{"resource", names::name_of(names::resources, std::to_underlying(target.resource))},
-                        {"name", target.name},
-                        {"pattern", names::name_of(names::patterns, std::to_underlying(target.pattern))},
-                        {"principal", rule.principal},
-                        {"host", rule.host},
-                        {"operation", names::name_of(names::operations, std::to_underlying(rule.operation))},
-                        {"permission", names::name_of(names::permissions, std::to_underlying(rule.permission))}}));
+  for (const kafka::Acl& acl : acls)
+    list.push(Json::object({{"resource", acl_name(names::resources, acl.resource)},
+                            {"name", acl.name},
+                            {"pattern", acl_name(names::patterns, acl.pattern)},
+                            {"principal", acl.principal},
+                            {"host", acl.host},
+                            {"operation", acl_name(names::operations, acl.operation)},
+                            {"permission", acl_name(names::permissions, acl.permission)}}));
   return list;
 }
 
-using AclChange = io::Task<admin::Status> (*)(admin::Client, const admin::AclTarget&, const admin::AclRules&);
-
-Reply change_acls(AclChange change, std::string_view what, Call& call) {
+Reply change_acls(decltype(&kafka::Admin::create_acls) change, std::string_view action, Call& call) {
+  using kafka::Acl;
   Input& input = call.input;
-  admin::AclBindings bindings;
+  std::vector<Acl> acls;
+  std::set<std::tuple<Acl::Resource, std::string, Acl::Pattern>> resources;
   for (const Json& entry : input.list(input.body(), "acls")) {
-    const admin::AclTarget target{read_acl_name(input, entry, "resource", names::resources, api::AclResource::topic),
-                                  input.text(entry, "name"),
-                                  read_acl_name(input, entry, "pattern", names::patterns, api::AclPattern::literal)};
-    bindings[target].insert({input.text(entry, "principal"), input.text(entry, "host"),
-                             read_acl_name(input, entry, "operation", names::operations, api::AclOperation::all),
-                             read_acl_name(input, entry, "permission", names::permissions, api::AclPermission::deny)});
+    acls.push_back(
+        {read_acl_name(input, entry, "resource", names::resources, Acl::Resource::topic), input.text(entry, "name"),
+         read_acl_name(input, entry, "pattern", names::patterns, Acl::Pattern::literal), input.text(entry, "principal"),
+         input.text(entry, "host"), read_acl_name(input, entry, "operation", names::operations, Acl::Operation::all),
+         read_acl_name(input, entry, "permission", names::permissions, Acl::Permission::deny)});
+    resources.emplace(acls.back().resource, acls.back().name, acls.back().pattern);
   }
-  if (bindings.empty() || bindings.size() > 1000) input.reject("\"acls\" needs entries for 1 to 1000 resources.");
+  if (resources.empty() || resources.size() > 1000) input.reject("\"acls\" needs entries for 1 to 1000 resources.");
   if (input.failed()) return input.error();
-  for (const auto& [target, rules] : bindings)
-    if (Reply reply = call.change(what, change(call.client(), target, rules)); !reply) return reply;
-  return Json::object();
+  for (const Acl& acl : acls)
+    call.audit(action,
+               fmt::format("{} {} from {} to {} {} {} {}", acl_name(names::permissions, acl.permission), acl.principal,
+                           acl.host, acl_name(names::operations, acl.operation), acl_name(names::patterns, acl.pattern),
+                           acl_name(names::resources, acl.resource), acl.name));
+  return changed((call.admin().*change)(acls));
 }
 
 Reply get_users(Call& call) {
-  const auto users = call.run("Listing users", admin::describe_scram(call.client()));
-  if (!users) return std::unexpected(users.error());
+  HW_ASSIGN(const auto users, checked(call.admin("Listing users").describe_scram_users()));
   Json list = Json::array();
-  for (const auto& [name, credentials] : *users) {
-    if (!credentials) return refuse(credentials.error(), "Listing users");
-    for (const auto& credential : *credentials)
-      list.push(
-          Json::object({{"name", name},
-                        {"mechanism", credential.mechanism ? crypto::scram_name(*credential.mechanism) : "unknown"},
-                        {"iterations", credential.iterations}}));
-  }
+  for (const auto& [name, credentials] : users)
+    for (const auto& [mechanism, iterations] : credentials)
+      list.push(Json::object({{"name", name}, {"mechanism", mechanism}, {"iterations", iterations}}));
   return list;
 }
 
-crypto::ScramMechanism read_mechanism(Input& input) {
-  const auto mechanism = crypto::scram_mechanism(input.text(input.body(), "mechanism"));
-  if (!mechanism) input.reject("\"mechanism\" must be SCRAM-SHA-256 or SCRAM-SHA-512.");
-  return mechanism.value_or(crypto::ScramMechanism::sha_512);
+std::string read_mechanism(Input& input) {
+  std::string mechanism = input.text(input.body(), "mechanism");
+  if (!crypto::scram_mechanism(std::string_view(mechanism)))
+    input.reject("\"mechanism\" must be SCRAM-SHA-256 or SCRAM-SHA-512.");
+  return mechanism;
 }
 
 Reply put_user(Call& call) {
   const std::string name = call.input.text(call.input.body(), "name");
   const std::string password = call.input.text(call.input.body(), "password");
-  const auto mechanism = read_mechanism(call.input);
+  const std::string mechanism = read_mechanism(call.input);
   if (call.input.failed()) return call.input.error();
-  const std::vector changes{admin::scram_password(mechanism, password, scram_iterations)};
-  return call.change("Setting the password", admin::alter_scram(call.client(), name, changes));
+  call.audit("SET PASSWORD", fmt::format("{} ({})", name, mechanism));
+  return changed(call.admin("Setting the password").set_scram_password(name, mechanism, password, scram_iterations));
 }
 
 Reply remove_user(Call& call) {
   const std::string name = call.input.text(call.input.body(), "name");
-  const std::vector changes{admin::ScramChange{read_mechanism(call.input)}};
+  const std::string mechanism = read_mechanism(call.input);
   if (call.input.failed()) return call.input.error();
-  return call.change("Deleting the password", admin::alter_scram(call.client(), name, changes));
+  call.audit("DELETE PASSWORD", fmt::format("{} ({})", name, mechanism));
+  return changed(call.admin("Deleting the password").delete_scram_password(name, mechanism));
+}
+
+Json entity_json(const kafka::QuotaEntity& entity) {
+  Json json = Json::object();
+  for (const auto& [type, name] : entity) json.add(type, json_or_null(name));
+  return json;
 }
 
 Reply get_quotas(Call& call) {
   const std::vector<std::string> kinds[] = {{"user"}, {"user", "client-id"}, {"client-id"}, {"ip"}};
   Json list = Json::array();
   for (const auto& types : kinds) {
-    const auto entries = call.run("Listing quotas", admin::describe_quotas(call.client(), {}, types));
-    if (!entries) return std::unexpected(entries.error());
-    for (const auto& entry : *entries) {
-      Json entity = Json::object(), quotas = Json::object();
-      for (const auto& [type, name] : entry.entity) entity.add(type, json_or_null(name));
+    HW_ASSIGN(const auto entries, checked(call.admin().list_quotas(types)));
+    for (const kafka::QuotaFacts& entry : entries) {
+      Json quotas = Json::object();
       for (const auto& [key, value] : entry.quotas) quotas.add(key, value);
-      list.push(Json::object({{"entity", entity}, {"quotas", quotas}}));
+      list.push(Json::object({{"entity", entity_json(entry.entity)}, {"quotas", quotas}}));
     }
   }
   return list;
@@ -120,24 +124,25 @@ Reply get_quotas(Call& call) {
 Reply patch_quotas(Call& call) {
   Input& input = call.input;
   const Json& body = input.body();
-  admin::QuotaEntity entity;
+  kafka::QuotaEntity entity;
   for (const auto& member : input.members(body, "entity")) entity[member.key] = input.optional_text(member);
-  admin::QuotaChanges changes;
+  std::map<std::string, std::optional<double>> changes;
   for (const auto& [key, value] : input.members(body, "quotas")) {
     if (!value.is_number() && !value.is_null()) input.reject("A quota must be a number or null.");
-    changes.emplace_back(key, value.as_double());
+    changes[key] = value.as_double();
   }
   if (entity.empty() || changes.empty()) input.reject("\"entity\" and \"quotas\" are required.");
   if (input.failed()) return input.error();
-  return call.change("Changing quotas", admin::alter_quotas(call.client(), entity, changes));
+  call.audit("CHANGE QUOTAS", entity_json(entity).dump());
+  return changed(call.admin().change_quotas(entity, changes));
 }
 
 }  // namespace
 
 void add_security_routes(Api& api) {
   api.add("GET", "/acls", get_acls);
-  api.add("POST", "/acls", std::bind_front(change_acls, admin::create_acls, "Creating ACLs"));
-  api.add("DELETE", "/acls", std::bind_front(change_acls, admin::delete_acls, "Deleting ACLs"));
+  api.add("POST", "/acls", std::bind_front(change_acls, &kafka::Admin::create_acls, "CREATE ACL"));
+  api.add("DELETE", "/acls", std::bind_front(change_acls, &kafka::Admin::delete_acls, "DELETE ACL"));
   api.add("GET", "/users", get_users);
   api.add("PUT", "/users", put_user);
   api.add("DELETE", "/users", remove_user);

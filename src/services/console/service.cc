@@ -1,9 +1,6 @@
 // `highwater console`: the web application and its API.
 #include <fmt/format.h>
 
-#include <semaphore>
-#include <thread>
-
 #include "services/console/api.h"
 #include "services/console/assets.h"
 #include "services/console/balancing.h"
@@ -17,7 +14,11 @@ namespace {
 class Console final : public services::Service {
  public:
   explicit Console(services::Context& context)
-      : api_(context), balancing_(api_), traffic_(context, api_.clients()), schemas_(context) {
+      : api_(context),
+        balancing_(api_, context.runtime()),
+        traffic_(context, api_.clients()),
+        schemas_(context),
+        background_(context.runtime().create_task([this] { return sample_and_expire(); })) {
     upstreams_.emplace_back(context, "registry", "Schema Registry", "schema.registry.");
     upstreams_.emplace_back(context, "connect", "Connect", "connect.");
     upstreams_.emplace_back(context, "sql", "The SQL server", "ksql.");
@@ -41,25 +42,23 @@ class Console final : public services::Service {
   }
 
   Result<void> start() override {
-    mover_ = std::thread(&Balancing::run, &balancing_);
-    background_ = std::thread([this] {
-      do {
-        traffic_.sample();
-        api_.clients().close_idle();
-      } while (!stopping_.try_acquire_for(std::chrono::milliseconds(traffic_.interval().ms())));
-    });
+    background_.wake();
     return {};
   }
 
   void stop() override {
     traffic_.cancel();
-    stopping_.release();
-    background_.join();
+    background_.stop();
     balancing_.stop();
-    mover_.join();
   }
 
  private:
+  kafka::Milliseconds sample_and_expire() {
+    traffic_.sample();
+    api_.clients().close_idle();
+    return kafka::Milliseconds(traffic_.interval().ms());
+  }
+
   Reply get_session(Call& call) const {
     Json configured = Json::object();
     for (const Upstream& upstream : upstreams_) configured.add(upstream.name(), upstream.is_configured());
@@ -82,9 +81,7 @@ class Console final : public services::Service {
   Traffic traffic_;
   Registries schemas_;
   std::vector<Upstream> upstreams_;
-  std::binary_semaphore stopping_{0};
-  std::thread background_;
-  std::thread mover_;
+  kafka::Task background_;
 };
 
 Properties console_dev_settings(const services::DevEnvironment& environment) {

@@ -3,17 +3,14 @@
 
 #include <algorithm>
 
-#include "client/admin/offsets.h"
-#include "client/admin/share_groups.h"
-#include "client/admin/streams_groups.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
 namespace {
 
-Json share_member_json(const admin::ShareMemberDescription& member) {
+Json share_member_json(const kafka::MemberFacts& member) {
   Json assignment = Json::array();
-  for (const admin::Partition& partition : member.assignment) assignment.push(partition.text());
+  for (const kafka::Partition& partition : member.partitions) assignment.push(name_of(partition));
   return Json::object(
       {{"id", member.id}, {"client_id", member.client_id}, {"host", member.host}, {"assignment", assignment}});
 }
@@ -21,19 +18,18 @@ Json share_member_json(const admin::ShareMemberDescription& member) {
 Reply get_share_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
-  const auto group = call.run(fmt::format("Describing group '{}'", id), admin::describe_share_group(call.client(), id));
+  const auto group = checked(call.admin().describe_share_group(id));
   if (!group) return std::unexpected(group.error());
-  const auto starts = call.run(fmt::format("Fetching the offsets of group '{}'", id),
-                               admin::list_share_group_offsets(call.client(), id));
+  const auto starts = checked(call.admin().share_group_offsets(id));
   if (!starts) return std::unexpected(starts.error());
 
   Json members = Json::array();
-  std::map<admin::Partition, std::int64_t> readers;
+  std::map<kafka::Partition, std::int64_t> readers;
   for (const auto& member : group->members) {
     members.push(share_member_json(member));
-    for (const admin::Partition& partition : member.assignment) ++readers[partition];
+    for (const kafka::Partition& partition : member.partitions) ++readers[partition];
   }
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   for (const auto& [partition, offset] : *starts) partitions.insert(partition);
   const auto ends = call.offsets(partitions, kafka::latest);
   Json offsets = Json::array();
@@ -53,23 +49,23 @@ Reply get_share_group(Call& call) {
 }
 
 // Named as Kafka Streams does: subtopology, underscore, partition.
-Json task_names(const admin::StreamsTasks& tasks) {
+Json task_names(const kafka::StreamsGroupFacts::Tasks& tasks) {
   Json names = Json::array();
   for (const auto& [subtopology, partitions] : tasks)
     for (const std::int32_t partition : partitions) names.push(fmt::format("{}_{}", subtopology, partition));
   return names;
 }
 
-Json streams_member_json(const admin::StreamsMemberDescription& member) {
+Json streams_member_json(const kafka::StreamsGroupFacts::Member& member) {
   return Json::object({{"id", member.id},
                        {"client_id", member.client_id},
                        {"host", member.host},
                        {"process_id", member.process_id},
-                       {"active", task_names(member.assignment.active)},
-                       {"standby", task_names(member.assignment.standby)}});
+                       {"active", task_names(member.active)},
+                       {"standby", task_names(member.standby)}});
 }
 
-Json subtopology_json(const admin::Subtopology& subtopology) {
+Json subtopology_json(const kafka::StreamsGroupFacts::Subtopology& subtopology) {
   return Json::object({{"id", subtopology.id},
                        {"sources", json_array(subtopology.sources)},
                        {"repartition_sources", json_array(subtopology.repartition_sources)},
@@ -77,16 +73,15 @@ Json subtopology_json(const admin::Subtopology& subtopology) {
                        {"changelogs", json_array(subtopology.changelogs)}});
 }
 
-Json streams_offsets_json(const Call& call, const admin::StreamsGroupDescription& group,
-                          const admin::GroupOffsets& committed) {
-  admin::Partitions partitions;
+Json streams_offsets_json(const Call& call, const kafka::StreamsGroupFacts& group, const kafka::Offsets& committed) {
+  kafka::Partitions partitions;
   for (const auto& [partition, offset] : committed) partitions.insert(partition);
-  for (const auto& member : group.members) partitions.merge(group.input_partitions(member.assignment.active));
+  for (const auto& member : group.members) partitions.insert(member.partitions.begin(), member.partitions.end());
   const auto ends = call.offsets(partitions, kafka::latest);
   Json offsets = Json::array();
-  for (const admin::Partition& partition : partitions) {
+  for (const kafka::Partition& partition : partitions) {
     std::optional<Offset> offset, lag;
-    if (committed.contains(partition)) offset = committed.at(partition).offset;
+    if (committed.contains(partition)) offset = committed.at(partition);
     if (offset && ends.contains(partition)) lag = std::max<Offset>(ends.at(partition) - *offset, 0);
     offsets.push(Json::object({{"topic", partition.topic},
                                {"partition", partition.index},
@@ -100,11 +95,9 @@ Json streams_offsets_json(const Call& call, const admin::StreamsGroupDescription
 Reply get_streams_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
-  const auto group =
-      call.run(fmt::format("Describing group '{}'", id), admin::describe_streams_group(call.client(), id));
+  const auto group = checked(call.admin().describe_streams_group(id));
   if (!group) return std::unexpected(group.error());
-  const auto committed = call.run(fmt::format("Fetching the offsets of group '{}'", id),
-                                  admin::list_group_offsets(call.client(), id, client::Stability::any));
+  const auto committed = checked(call.admin().group_offsets(id, kafka::Admin::Pending::ignore));
   if (!committed) return std::unexpected(committed.error());
 
   Json members = Json::array(), subtopologies = Json::array();

@@ -1,10 +1,23 @@
 #include "services/console/topic_reader.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
+
+#include "protocol/api/error_code.h"
 
 namespace highwater::console {
 
-kafka::Result<TopicReader> TopicReader::open(kafka::Config config, std::string topic) {
+kafka::Error topic_is_gone(std::string_view topic, bool is_recreated) {
+  return {.kind = kafka::Error::Kind::refused,
+          .code = api::wire_code(api::ErrorCode::unknown_topic_id),
+          .text = fmt::format("Topic '{}' was deleted{}.", topic, is_recreated ? " and created again" : "")};
+}
+
+bool is_topic_gone(const kafka::Error& error) { return error.code == api::wire_code(api::ErrorCode::unknown_topic_id); }
+
+kafka::Result<TopicReader> TopicReader::open(kafka::Config config, const kafka::Runtime& runtime,
+                                             const kafka::TopicFacts& topic) {
   config.erase("group.id");
   config["enable.auto.commit"] = "false";
   config["allow.auto.create.topics"] = "false";
@@ -12,9 +25,14 @@ kafka::Result<TopicReader> TopicReader::open(kafka::Config config, std::string t
   config.emplace("fetch.max.bytes", "8388608");
   config.emplace("max.partition.fetch.bytes", "262144");
   config.emplace("max.poll.records", "5000");
-  auto consumer = kafka::Consumer::open(config);
+  auto consumer = kafka::Consumer::open(config, runtime);
   if (!consumer) return std::unexpected(consumer.error());
-  return TopicReader(std::move(*consumer), std::move(topic));
+  consumer->on_topic_event([](const kafka::TopicEvent& event) -> kafka::Result<void> {
+    using enum kafka::TopicEvent::Kind;
+    if (event.kind != deleted && event.kind != recreated) return {};
+    return std::unexpected(topic_is_gone(event.partition.topic, event.kind == recreated));
+  });
+  return TopicReader(std::move(*consumer), topic);
 }
 
 kafka::Partitions TopicReader::unread(const OffsetRanges& ranges) const {
@@ -31,7 +49,7 @@ kafka::Result<void> TopicReader::read(OffsetRanges& ranges, const OnRecord& on_r
   if (auto done = consumer_.assign(open); !done) return done;
   if (auto done = consumer_.resume(open); !done) return done;
   for (const auto& partition : open)
-    if (auto done = consumer_.seek(partition, ranges[partition.index].first); !done) return done;
+    if (auto done = consumer_.seek_to(partition, {topic_id_, ranges[partition.index].first}); !done) return done;
 
   do {
     const auto records = consumer_.poll(kafka::Milliseconds(100));

@@ -1,17 +1,16 @@
 // Topics: the list, sizes, creation and deletion.
 #include <fmt/core.h>
 
-#include "client/admin/log_dirs.h"
 #include "services/console/api.h"
 
 namespace highwater::console {
 namespace {
 
-Json topic_summary(const admin::TopicDescription& topic) {
+Json topic_summary(const kafka::TopicFacts& topic) {
   std::size_t under_replicated = 0, offline = 0;
   for (const auto& partition : topic.partitions) {
     if (partition.leader == no_node) ++offline;
-    if (partition.isr.size() < partition.replicas.size()) ++under_replicated;
+    if (partition.in_sync.size() < partition.replicas.size()) ++under_replicated;
   }
   return Json::object({{"name", topic.name},
                        {"internal", topic.is_internal},
@@ -30,19 +29,19 @@ Reply list_topics(Call& call) {
 }
 
 // The bytes of all replicas by topic. Empty for a caller who may not describe the cluster.
-std::map<std::string, std::int64_t> stored_bytes(const Call& call, const std::vector<admin::Node>& brokers,
-                                                 const admin::Partitions& partitions) {
+std::map<std::string, std::int64_t> stored_bytes(const Call& call, const std::vector<kafka::Broker>& brokers,
+                                                 const kafka::Partitions& partitions) {
   std::map<std::string, std::int64_t> bytes;
   for (const auto& broker : brokers) {
-    const auto directories = call.wait(admin::describe_log_dirs(call.client_without_retries(), broker.id, partitions));
+    const auto directories = call.admin_without_retries().describe_log_directories(broker.id, partitions);
     if (!directories) continue;
     for (const auto& directory : *directories)
-      for (const auto& log : directory.logs) bytes[log.topic] += log.size_bytes;
+      for (const auto& log : directory.logs) bytes[log.partition.topic] += log.bytes;
   }
   return bytes;
 }
 
-Json topic_sizes(const Call& call, const std::vector<admin::Node>& brokers, const admin::Partitions& partitions) {
+Json topic_sizes(const Call& call, const std::vector<kafka::Broker>& brokers, const kafka::Partitions& partitions) {
   Json sizes = Json::array();
   if (partitions.empty()) return sizes;
   const auto starts = call.offsets(partitions, kafka::earliest);
@@ -64,7 +63,7 @@ Json topic_sizes(const Call& call, const std::vector<admin::Node>& brokers, cons
 Reply list_topic_sizes(Call& call) {
   const auto metadata = call.all_topics();
   if (!metadata) return std::unexpected(metadata.error());
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   for (const auto& [name, topic] : metadata->topics) partitions.merge(partitions_of(*topic));
   return topic_sizes(call, metadata->brokers, partitions);
 }
@@ -72,9 +71,8 @@ Reply list_topic_sizes(Call& call) {
 Reply get_topic(Call& call) {
   const auto topic = call.topic(call.request.parameter("name"));
   if (!topic) return std::unexpected(topic.error());
-  const auto cluster = call.run("Listing brokers", admin::describe_cluster(call.client()));
-  if (!cluster) return std::unexpected(cluster.error());
-  const Json sizes = topic_sizes(call, cluster->nodes, partitions_of(*topic));
+  HW_ASSIGN(const auto cluster, checked(call.admin("Listing brokers").describe_cluster()));
+  const Json sizes = topic_sizes(call, cluster.brokers, partitions_of(*topic));
   Json summary = topic_summary(*topic);
   summary.add("records", sizes.at(0)["records"]);
   summary.add("bytes", sizes.at(0)["bytes"]);
@@ -84,38 +82,31 @@ Reply get_topic(Call& call) {
 Reply post_topic(Call& call) {
   Input& input = call.input;
   const Json& body = input.body();
-  admin::NewTopic topic{
-      .name = input.text(body, "name"),
-      .partitions = static_cast<std::int32_t>(input.optional_integer(body, "partitions", {1}).value_or(-1)),
-      .replication_factor =
-          static_cast<std::int16_t>(input.optional_integer(body, "replicas", {1, INT16_MAX}).value_or(-1))};
+  kafka::NewTopic topic{.name = input.text(body, "name"),
+                        .partitions = input.optional_integer(body, "partitions", {1}),
+                        .replicas = input.optional_integer(body, "replicas", {1, INT16_MAX})};
   for (const auto& member : input.members(body, "config"))
-    topic.configs.emplace_back(member.key, input.optional_text(member).value_or(""));
+    topic.settings[member.key] = input.optional_text(member).value_or("");
   if (input.failed()) return input.error();
-  const auto id = call.run(fmt::format("Creating topic '{}'", topic.name), admin::create_topic(call.client(), topic));
-  if (!id) return std::unexpected(id.error());
-  return Json::object();
+  call.audit("CREATE TOPIC", topic.name);
+  return changed(call.admin().create_topic(topic));
 }
 
-Reply remove_topic(Call& call) {
-  const std::string& name = call.request.parameter("name");
-  return call.change(fmt::format("Deleting topic '{}'", name), admin::delete_topic(call.client(), name));
-}
+Reply remove_topic(Call& call) { return changed(call.admin().delete_topic(call.request.parameter("name"))); }
 
 Reply add_partitions(Call& call) {
   const auto total = static_cast<std::int32_t>(call.input.integer(call.input.body(), "total", {1}));
   if (call.input.failed()) return call.input.error();
-  return call.change("Adding partitions",
-                     admin::create_partitions(call.client(), call.request.parameter("name"), total));
+  return changed(call.admin("Adding partitions").add_partitions(call.request.parameter("name"), total));
 }
 
 Reply remove_records(Call& call) {
   const auto topic = call.topic(call.request.parameter("name"));
   if (!topic) return std::unexpected(topic.error());
-  std::map<admin::Partition, Offset> below;
+  kafka::Offsets below;
   for (const auto& partition : partitions_of(*topic)) below[partition] = kafka::latest;
-  return all_changed(call.wait(admin::delete_records(call.client(), below, admin::Leaderless::fail)),
-                     "Deleting the records of");
+  HW_TRY(checked(call.admin("Deleting the records of").delete_records(below)));
+  return Json::object();
 }
 
 }  // namespace

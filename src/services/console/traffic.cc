@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "client/admin/offsets.h"
 #include "io/linux/clock.h"
 #include "services/console/upstream.h"
 
@@ -57,6 +56,7 @@ Result<Traffic::Figures> Traffic::scrape(const std::string& url) const {
     return pending.size() < metric_line_bytes_max;
   };
   const std::string target = url.ends_with("/metrics") ? url : url + "/metrics";
+  const kafka::BlockingScope blocking;
   const auto response = http_.send({.url = target, .on_data = read_lines});
   if (!response) return failure(response.error().text);
   if (!response->ok()) return failure(fmt::format("{} responded with status {}", target, response->status));
@@ -104,15 +104,14 @@ Json Traffic::sample_offsets(double seconds) {
   config["retries"] = "0";
   const auto client = clients_.acquire("", config);
   if (!client) return {};
-  kafka::AdminBody& body = **client;
-  const auto metadata = body.wait(admin::fetch_metadata(body.handle(), std::nullopt));
+  kafka::Admin admin = (*client)->with({.waits_for_leaders = false});
+  const auto metadata = admin.describe_all_topics();
   if (!metadata) return {};
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   for (const auto& [name, topic] : metadata->topics)
     if (topic && !topic->is_internal) partitions.merge(partitions_of(*topic));
   double records = 0;
-  for (const auto& [partition, offset] :
-       body.wait(admin::list_offsets(body.handle(), partitions, kafka::latest, admin::Leaderless::fail))) {
+  for (const auto& [partition, offset] : admin.list_offsets(partitions, kafka::latest)) {
     if (!offset) continue;
     high_watermarks_[partition] = *offset;
     if (previous.contains(partition))

@@ -1,5 +1,5 @@
 // The last hour of the cluster's traffic, for the charts. It comes from the nodes' /metrics. Without them, only the
-// record rate is known, from the high watermarks. sample() is for one thread; the rest is thread-safe.
+// record rate is known, from the high watermarks. sample() is for one task; the rest is thread-safe.
 #pragma once
 
 #include <array>
@@ -42,7 +42,7 @@ class Traffic {
 
   Instant sampled_at_;
   std::map<std::string, Figures> figures_;  // of the previous sample, by URL
-  std::map<admin::Partition, Offset> high_watermarks_;
+  kafka::Offsets high_watermarks_;
   std::atomic<Instant> viewed_until_;
 
   std::mutex mutex_;

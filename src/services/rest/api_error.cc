@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "client/cluster/errors.h"
+#include "protocol/api/retriable_errors.h"
 
 namespace highwater::rest {
 namespace {
@@ -38,9 +38,7 @@ Code code_of(const kafka::Error& error) {
   if (error.kind == Kind::config) return Code::illegal_state;
   if (error.kind == Kind::unreachable || error.kind == Kind::timed_out || error.kind == Kind::closed)
     return Code::kafka_retriable;
-  const bool is_retriable =
-      error.code != 0 && client::is_retriable(client::classify(api::ApiKey::produce, ErrorCode{error.code}));
-  return is_retriable ? Code::kafka_retriable : Code::kafka_error;
+  return api::is_retriable(ErrorCode{error.code}) ? Code::kafka_retriable : Code::kafka_error;
 }
 
 Code code_of(const serde::Error& error) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "foundation/base/try.h"
 #include "foundation/json/json.h"
 
 namespace highwater::rest {
@@ -61,5 +62,11 @@ inline std::unexpected<ApiError> refuse(Code code, std::string message) {
 inline std::unexpected<ApiError> refuse(ApiError error) { return std::unexpected(std::move(error)); }
 std::unexpected<ApiError> refuse(const kafka::Error& error);
 std::unexpected<ApiError> refuse(const serde::Error& error);
+
+template <class T>
+Outcome<T> checked(kafka::Result<T> result) {
+  if (!result) return refuse(result.error());
+  return std::move(*result);
+}
 
 }  // namespace highwater::rest

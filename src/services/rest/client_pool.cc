@@ -18,7 +18,8 @@ constexpr Duration registry_timeout = Duration::from_seconds(30);
 }  // namespace
 
 ClientPool::ClientPool(services::Context& context)
-    : options_{.producer = context.read_client_config({"producer."}), .admin = context.read_client_config({"admin."})},
+    : runtime_(context.runtime()),
+      options_{.producer = context.read_client_config({"producer."}), .admin = context.read_client_config({"admin."})},
       max_users_(static_cast<std::size_t>(context.settings().integer("highwater.rest.max.users", 256, 1))) {
   services::Settings& settings = context.settings();
   counters_.max_pending_bytes =
@@ -32,9 +33,9 @@ ClientPool::ClientPool(services::Context& context)
   options_.admin.emplace("client.id", "highwater-rest");
   if (const auto acks = options_.producer.find("acks"); acks != options_.producer.end() && acks->second == "0")
     settings.reject("producer.acks", "must not be 0, because success means that the broker acknowledged");
-  if (const auto producer = kafka::read_producer_settings(options_.producer); !producer)
+  if (const auto producer = kafka::Producer::open(options_.producer, runtime_); !producer)
     settings.reject("producer", producer.error().text);
-  if (const auto admin = kafka::read_admin_settings(options_.admin); !admin)
+  if (const auto admin = kafka::Admin::open(options_.admin, runtime_); !admin)
     settings.reject("admin", admin.error().text);
   read_registry_settings(context);
 }
@@ -67,7 +68,7 @@ Outcome<ClientPtr> ClientPool::open(const http::Request& request, const services
     if (!registry) return refuse(registry.error());
     options.registry = std::move(*registry);
   }
-  return UserClient::open(options, counters_);
+  return UserClient::open(options, runtime_, counters_);
 }
 
 ClientPtr ClientPool::remove_least_recent() {

@@ -34,6 +34,7 @@ class ClientPool {
   Outcome<ClientPtr> open(const http::Request& request, const services::User& user);
   ClientPtr remove_least_recent();
 
+  kafka::Runtime runtime_;
   UserClient::Options options_;
   std::string registry_urls_;
   http::ClientOptions registry_http_;

@@ -66,7 +66,7 @@ ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& cli
   config_.emplace("client.id", "highwater-rest");
   kafka::Config sample = config_;
   sample["group.id"] = "sample";
-  if (const auto valid = kafka::read_consumer_settings(sample, {}); !valid)
+  if (const auto valid = kafka::Consumer::open(sample, context.runtime()); !valid)
     settings.reject("consumer", valid.error().text);
 }
 

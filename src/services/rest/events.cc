@@ -14,7 +14,7 @@ constexpr std::size_t max_events = 200'000;
 constexpr std::size_t max_encoded_bytes = 256 << 20;
 
 struct EventOptions {
-  client::Message prototype;  // everything but the key and the value
+  Message prototype;  // everything but the key and the value
   std::optional<std::string> key;
   std::optional<std::string> key_field;
   std::optional<int> version = serde::latest_version;  // nothing: no schema is used
@@ -32,7 +32,7 @@ struct EventSchemas {
 };
 
 struct EncodedEvents {
-  std::vector<client::Message> records;
+  std::vector<Message> records;
   Json schema_id;
 };
 
@@ -64,7 +64,7 @@ Outcome<void> apply_parameter(EventOptions& options, const std::string& name, co
 }
 
 Outcome<EventOptions> read_event_options(const http::Request& request) {
-  EventOptions options{.prototype = {request.parameter("topic"), client::any_partition, io::read_wall().ms}};
+  EventOptions options{.prototype = {request.parameter("topic"), any_partition, io::read_wall().ms}};
   for (const auto& [name, value] : request.query_parameters)
     if (const auto applied = apply_parameter(options, name, value); !applied) return refuse(applied.error());
   if (options.key && options.key_field) return refuse(Code::bad_request, "key and key_field exclude each other.");
@@ -126,10 +126,10 @@ Outcome<std::string> encode_event_key(const Json& event, const EventOptions& opt
   return encoded;
 }
 
-Outcome<client::Message> encode_event(const Event& event, const EventOptions& options, const EventSchemas& schemas) {
+Outcome<Message> encode_event(const Event& event, const EventOptions& options, const EventSchemas& schemas) {
   const auto json = Json::parse(event.text);
   if (!json) return refuse(Code::bad_request, "not JSON: " + json.error().text);
-  client::Message record = options.prototype;
+  Message record = options.prototype;
   if (options.key || options.key_field) {
     auto key = encode_event_key(*json, options, schemas);
     if (!key) return refuse(key.error());
@@ -157,7 +157,7 @@ Outcome<EncodedEvents> encode_events(const std::vector<Event>& events, const Eve
     if (!record)
       return refuse(record.error().at(event.line == 0 ? fmt::format("event {}", number)
                                                       : fmt::format("event {}, line {}", number, event.line)));
-    bytes += client::serialized_size(*record);
+    bytes += record->memory_bytes();
     if (bytes > max_encoded_bytes) return refuse(Code::too_large, "The encoded events exceed 256 MiB.");
     encoded.records.push_back(std::move(*record));
   }
@@ -196,7 +196,7 @@ Outcome<void> post_events(ClientPool& clients, const http::ExchangePtr& exchange
     encoded = encode_events(*events, *options, cache);
   }
   if (!encoded) return refuse(encoded.error());
-  (*client)->produce(std::move(encoded->records), UserClient::BadRecord::fails_all,
+  (*client)->produce(std::move(encoded->records), kafka::BadRecord::fails_all,
                      [exchange, topic, id = encoded->schema_id](const Deliveries& deliveries) {
                        exchange->respond(event_response(deliveries, topic, id));
                      });

@@ -1,11 +1,10 @@
 // Reads the cluster's metadata for the routes of both API versions, as the calling user. Calls block.
 #pragma once
 
-#include <map>
+#include <optional>
 #include <string>
 
-#include "client/admin/offsets.h"
-#include "client/admin/topics.h"
+#include "foundation/base/ids.h"
 #include "services/rest/routes.h"
 
 namespace highwater::rest {
@@ -17,16 +16,19 @@ struct AdminRequest {
   std::string cluster_id;   // only in API v3
   std::string cluster_url;  // BASE/v3/clusters/ID
 
-  admin::Client handle() const { return client.handle(); }
+  // `label` starts the texts of its errors.
+  kafka::Admin admin(std::optional<std::string> label = {}) const {
+    return client.admin().with({.label = std::move(label)});
+  }
 };
 using AdminHandler = Outcome<Json> (*)(const AdminRequest& request);
 
 // Of the path's {topic} and {partition}.
-Outcome<admin::TopicDescription> find_topic(const AdminRequest& request);
-Outcome<admin::PartitionDescription> find_partition(const AdminRequest& request);
-Outcome<admin::Metadata> find_all_topics(const AdminRequest& request);
+Outcome<kafka::TopicFacts> find_topic(const AdminRequest& request);
+Outcome<kafka::PartitionFacts> find_partition(const AdminRequest& request);
+Outcome<kafka::Metadata> find_all_topics(const AdminRequest& request);
 // `timestamp` may be kafka::earliest or kafka::latest.
-Outcome<std::map<admin::Partition, Offset>> find_offsets(const AdminRequest& request, admin::Partitions partitions,
-                                                         std::int64_t timestamp);
+Outcome<kafka::Offsets> find_offsets(const AdminRequest& request, const kafka::Partitions& partitions,
+                                     std::int64_t timestamp);
 
 }  // namespace highwater::rest

@@ -28,6 +28,7 @@ Embedding embedding_of(serde::Format format);
 Outcome<std::optional<std::string>> encode_data(const Json& data, Embedding embedding, const RegisteredSchema* schema);
 
 struct Routes {
+  services::Context& context;
   http::Router& router;
   ClientPool& clients;
   std::string advertised_url;  // empty: as the client addressed this server

@@ -22,7 +22,7 @@ class RestService final : public services::Service {
   explicit RestService(services::Context& context)
       : clients_(context),
         consumers_(context, clients_),
-        routes_{context.router(), clients_, read_advertised_url(context.settings())} {
+        routes_{context, context.router(), clients_, read_advertised_url(context.settings())} {
     add_event_routes(routes_);
     if (context.settings().flag("api.v2.enable").value_or(true)) {
       add_v2_produce_routes(routes_);

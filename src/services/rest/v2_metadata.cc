@@ -1,28 +1,27 @@
 // API v2: brokers, topics and partitions.
 #include <algorithm>
 
-#include "client/admin/configs.h"
 #include "services/rest/metadata.h"
 
 namespace highwater::rest {
 namespace {
 
-Json v2_partition(const admin::PartitionDescription& partition) {
+Json v2_partition(const kafka::PartitionFacts& partition) {
   Json replicas = Json::array();
   for (const NodeId broker : partition.replicas)
     replicas.push(Json::object({{"broker", broker},
                                 {"leader", broker == partition.leader},
-                                {"in_sync", std::ranges::count(partition.isr, broker) > 0}}));
+                                {"in_sync", std::ranges::count(partition.in_sync, broker) > 0}}));
   return Json::object({{"partition", partition.index}, {"leader", partition.leader}, {"replicas", replicas}});
 }
 
 Outcome<Json> v2_get_root(const AdminRequest&) { return Json::object(); }
 
 Outcome<Json> v2_list_brokers(const AdminRequest& request) {
-  const auto cluster = request.client.call("Describing the cluster", admin::describe_cluster(request.handle()));
+  const auto cluster = checked(request.admin().describe_cluster());
   if (!cluster) return refuse(cluster.error());
   Json ids = Json::array();
-  for (const admin::Node& node : cluster->nodes) ids.push(node.id);
+  for (const kafka::Broker& node : cluster->brokers) ids.push(node.id);
   return Json::object({{"brokers", ids}});
 }
 
@@ -38,7 +37,7 @@ Outcome<Json> v2_list_partitions(const AdminRequest& request) {
   const auto topic = find_topic(request);
   if (!topic) return refuse(topic.error());
   Json partitions = Json::array();
-  for (const admin::PartitionDescription& partition : topic->partitions) partitions.push(v2_partition(partition));
+  for (const kafka::PartitionFacts& partition : topic->partitions) partitions.push(v2_partition(partition));
   return partitions;
 }
 
@@ -46,11 +45,10 @@ Outcome<Json> v2_get_topic(const AdminRequest& request) {
   const std::string& name = request.http.parameter("topic");
   auto partitions = v2_list_partitions(request);
   if (!partitions) return partitions;
-  const admin::ConfigResource resource{admin::ConfigKind::topic, name};
-  const auto entries = request.client.call("Topic '" + name + "'", admin::describe_config(request.handle(), resource));
-  if (!entries) return refuse(entries.error());
+  HW_ASSIGN(const auto settings,
+            checked(request.admin("Topic '" + name + "'").describe_settings(kafka::Owner::topic, name)));
   Json configs = Json::object();
-  for (const admin::ConfigEntry& entry : *entries) configs.add(entry.name, entry.value ? Json(*entry.value) : Json());
+  for (const auto& [key, setting] : settings) configs.add(key, setting.value ? Json(*setting.value) : Json());
   return Json::object({{"name", name}, {"configs", configs}, {"partitions", *partitions}});
 }
 
@@ -63,7 +61,7 @@ Outcome<Json> v2_get_partition(const AdminRequest& request) {
 Outcome<Json> v2_get_offsets(const AdminRequest& request) {
   const auto partition = find_partition(request);
   if (!partition) return refuse(partition.error());
-  const admin::Partition name{request.http.parameter("topic"), partition->index};
+  const kafka::Partition name{request.http.parameter("topic"), partition->index};
   const auto first = find_offsets(request, {name}, kafka::earliest);
   if (!first) return refuse(first.error());
   const auto end = find_offsets(request, {name}, kafka::latest);

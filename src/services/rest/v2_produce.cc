@@ -57,7 +57,7 @@ class Column {
     return {};
   }
 
-  Outcome<void> encode(std::span<client::Message> messages) const {
+  Outcome<void> encode(std::span<Message> messages) const {
     return encode_all(schema_ ? &*schema_ : nullptr, messages);
   }
   Json schema_id() const { return schema_ ? Json(schema_->id) : Json(); }
@@ -68,7 +68,7 @@ class Column {
   }
 
   // Without messages, only checks the records.
-  Outcome<void> encode_all(const RegisteredSchema* schema, std::span<client::Message> messages) const {
+  Outcome<void> encode_all(const RegisteredSchema* schema, std::span<Message> messages) const {
     for (std::size_t i = 0; i < records_.size(); ++i) {
       auto bytes = encode_data(records_[i][name_], embedding_, schema);
       if (!bytes) return refuse(bytes.error().at(fmt::format("records[{}].{}", i, name_)));
@@ -84,14 +84,14 @@ class Column {
 };
 
 // Without keys and values.
-Outcome<std::vector<client::Message>> address_records(const http::Request& request, std::span<const Json> records) {
+Outcome<std::vector<Message>> address_records(const http::Request& request, std::span<const Json> records) {
   if (records.empty()) return refuse(Code::invalid_body, "'records' must not be empty");
   if (records.size() > max_v2_records)
     return refuse(Code::too_large, fmt::format("A request may have at most {} records.", max_v2_records));
   const Outcome<std::int32_t> partition =
-      request.parameter("partition").empty() ? client::any_partition : partition_parameter(request);
+      request.parameter("partition").empty() ? any_partition : partition_parameter(request);
   if (!partition) return refuse(partition.error());
-  std::vector<client::Message> messages(records.size(), {request.parameter("topic"), *partition, io::read_wall().ms});
+  std::vector<Message> messages(records.size(), {request.parameter("topic"), *partition, io::read_wall().ms});
   for (std::size_t i = 0; i < records.size(); ++i) {
     Fields record(records[i], {"key", "value", "partition"});
     if (const auto own = record.int32("partition"); own) messages[i].partition = *own;
@@ -155,7 +155,7 @@ Outcome<void> post_records(ClientPool& clients, const http::ExchangePtr& exchang
   if (prepared) prepared = prepare_values();
   if (!prepared) return prepared;
   const Json ids = Json::object({{"key_schema_id", keys.schema_id()}, {"value_schema_id", values.schema_id()}});
-  (*client)->produce(std::move(*messages), UserClient::BadRecord::fails_all,
+  (*client)->produce(std::move(*messages), kafka::BadRecord::fails_all,
                      [exchange, ids, type = v2_media_type(request)](const Deliveries& deliveries) {
                        exchange->respond(v2_produce_response(deliveries, ids, type));
                      });

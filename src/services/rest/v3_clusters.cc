@@ -6,8 +6,8 @@
 namespace highwater::rest {
 namespace {
 
-Outcome<admin::ClusterDescription> find_cluster(const AdminRequest& request) {
-  return request.client.call("Describing the cluster", admin::describe_cluster(request.handle()));
+Outcome<kafka::ClusterFacts> find_cluster(const AdminRequest& request) {
+  return checked(request.admin().describe_cluster());
 }
 
 Outcome<Json> get_cluster(const AdminRequest& request) {
@@ -35,13 +35,13 @@ Outcome<Json> list_brokers(const AdminRequest& request) {
   const auto cluster = find_cluster(request);
   if (!cluster) return refuse(cluster.error());
   Json brokers = Json::array();
-  for (const admin::Node& node : cluster->nodes) {
+  for (const kafka::Broker& node : cluster->brokers) {
     const std::string path = fmt::format("/brokers/{}", node.id);
     brokers.push(v3_resource(request, "KafkaBroker", path,
                              {{"broker_id", node.id},
                               {"host", node.host},
                               {"port", node.port},
-                              {"rack", node.rack ? Json(*node.rack) : Json()},
+                              {"rack", node.rack.empty() ? Json() : Json(node.rack)},
                               {"configs", v3_link(request, path + "/configs")},
                               {"partition_replicas", v3_link(request, path + "/partition-replicas")}}));
   }

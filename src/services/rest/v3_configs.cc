@@ -3,14 +3,13 @@
 
 #include <array>
 
-#include "client/admin/validation.h"
 #include "http/url.h"
 #include "services/rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {
 
-// By the number of api::ConfigSource.
+// By the number of kafka::SettingSource.
 constexpr std::array<std::string_view, 6> source_names{"UNKNOWN",
                                                        "DYNAMIC_TOPIC_CONFIG",
                                                        "DYNAMIC_BROKER_CONFIG",
@@ -19,7 +18,8 @@ constexpr std::array<std::string_view, 6> source_names{"UNKNOWN",
                                                        "DEFAULT_CONFIG"};
 
 struct ConfigOwner {
-  admin::ConfigResource resource;
+  kafka::Owner type;
+  std::string name;
   std::string_view kind;
   std::string path;
   Json::Member id;
@@ -28,40 +28,38 @@ struct ConfigOwner {
 Outcome<ConfigOwner> config_owner(const AdminRequest& request) {
   if (const std::string& topic = request.http.parameter("topic"); !topic.empty())
     return ConfigOwner{
-        {admin::ConfigKind::topic, topic}, "KafkaTopicConfig", topic_path(topic) + "/configs", {"topic_name", topic}};
+        kafka::Owner::topic, topic, "KafkaTopicConfig", topic_path(topic) + "/configs", {"topic_name", topic}};
   const std::string& broker = request.http.parameter("broker");
   if (broker.empty())
-    return ConfigOwner{
-        {admin::ConfigKind::broker, ""}, "KafkaClusterConfig", "/broker-configs", {"config_type", "BROKER"}};
-  const auto cluster = request.client.call("Describing the cluster", admin::describe_cluster(request.handle()));
+    return ConfigOwner{kafka::Owner::broker, "", "KafkaClusterConfig", "/broker-configs", {"config_type", "BROKER"}};
+  const auto cluster = checked(request.admin().describe_cluster());
   if (!cluster) return refuse(cluster.error());
-  for (const admin::Node& node : cluster->nodes)
+  for (const kafka::Broker& node : cluster->brokers)
     if (std::to_string(node.id) == broker)
-      return ConfigOwner{{admin::ConfigKind::broker, broker},
-                         "KafkaBrokerConfig",
-                         "/brokers/" + broker + "/configs",
-                         {"broker_id", node.id}};
+      return ConfigOwner{
+          kafka::Owner::broker, broker, "KafkaBrokerConfig", "/brokers/" + broker + "/configs", {"broker_id", node.id}};
   return refuse(Code::not_found, fmt::format("There is no broker '{}'.", broker));
 }
 
-std::string_view source_name(api::ConfigSource source) {
+std::string_view source_name(kafka::SettingSource source) {
   const auto index = static_cast<std::size_t>(source);
   return source_names[index < source_names.size() ? index : 0];
 }
 
 Json optional_text(const std::optional<std::string>& text) { return text ? Json(*text) : Json(); }
 
-Json config_resource(const AdminRequest& request, const ConfigOwner& owner, const admin::ConfigEntry& entry) {
+Json config_resource(const AdminRequest& request, const ConfigOwner& owner, const std::string& key,
+                     const kafka::Setting& entry) {
   Json synonyms = Json::array();
   for (const auto& [name, value, source] : entry.synonyms)
     synonyms.push(Json::object({{"name", name}, {"value", optional_text(value)}, {"source", source_name(source)}}));
-  return v3_resource(request, owner.kind, owner.path + "/" + http::escape(entry.name),
+  return v3_resource(request, owner.kind, owner.path + "/" + http::escape(key),
                      {owner.id,
-                      {"name", entry.name},
+                      {"name", key},
                       {"value", optional_text(entry.value)},
-                      {"is_default", entry.source == api::ConfigSource::by_default},
-                      {"is_read_only", entry.read_only},
-                      {"is_sensitive", entry.sensitive},
+                      {"is_default", entry.is_default},
+                      {"is_read_only", entry.is_read_only},
+                      {"is_sensitive", entry.is_sensitive},
                       {"source", source_name(entry.source)},
                       {"synonyms", synonyms}});
 }
@@ -69,11 +67,11 @@ Json config_resource(const AdminRequest& request, const ConfigOwner& owner, cons
 Outcome<Json> list_configs(const AdminRequest& request) {
   const auto owner = config_owner(request);
   if (!owner) return refuse(owner.error());
-  const auto entries = request.client.call(
-      "Reading the configuration", admin::describe_config(request.handle(), owner->resource, {.with_synonyms = true}));
+  const auto entries =
+      request.admin("Reading the configuration").describe_settings(owner->type, owner->name, {.with_synonyms = true});
   if (!entries) return refuse(entries.error());
   Json configs = Json::array();
-  for (const admin::ConfigEntry& entry : *entries) configs.push(config_resource(request, *owner, entry));
+  for (const auto& [key, entry] : *entries) configs.push(config_resource(request, *owner, key, entry));
   return v3_list(request, owner->kind, owner->path, std::move(configs));
 }
 
@@ -81,11 +79,16 @@ Outcome<Json> get_config(const AdminRequest& request) {
   return v3_select(list_configs(request), request, "name", "config");
 }
 
-Outcome<Json> change_configs(const AdminRequest& request, const std::vector<admin::ConfigChange>& changes,
-                             decltype(&admin::alter_config) send = admin::alter_config) {
-  const auto owner = config_owner(request);
-  if (!owner) return refuse(owner.error());
-  const auto done = request.client.call("Changing the configuration", send(request.handle(), owner->resource, changes));
+using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::string>>>;
+
+Outcome<Json> change_configs(const AdminRequest& request, const ConfigChanges& list, bool only_validates = false) {
+  HW_ASSIGN(const ConfigOwner owner, config_owner(request));
+  const kafka::SettingChanges changes(list.begin(), list.end());
+  if (changes.size() != list.size())
+    return refuse(Code::kafka_bad_request, "Changing the configuration: Error due to duplicate config keys");
+  kafka::Admin admin = request.admin("Changing the configuration");
+  const auto done = only_validates ? admin.validate_settings(owner.type, owner.name, changes)
+                                   : admin.change_settings(owner.type, owner.name, changes);
   if (!done) return refuse(done.error());
   return Json();
 }
@@ -108,19 +111,19 @@ Outcome<Json> alter_configs(const AdminRequest& request) {
   if (!body) return refuse(body.error());
   Fields fields(*body, {"data", "validate_only"});
   const bool only_validates = fields.flag("validate_only").value_or(false);
-  std::vector<admin::ConfigChange> changes;
+  ConfigChanges changes;
   for (const Json& item : fields.array("data")) {
     Fields change(item, {"name", "value", "operation"});
     const std::string operation = change.text("operation").value_or("SET");
     change.require({"name"});
     if (operation == "SET") change.require({"value"});
     if (operation != "SET" && operation != "DELETE") change.reject("operation", "must be SET or DELETE");
-    changes.push_back({change.text("name").value_or(""), std::nullopt});
-    if (operation == "SET") changes.back().value = change["value"].text();
+    changes.emplace_back(change.text("name").value_or(""), std::nullopt);
+    if (operation == "SET") changes.back().second = change["value"].text();
     if (change.error()) return refuse(change.error()->at("data"));
   }
   if (fields.error()) return refuse(*fields.error());
-  return change_configs(request, changes, only_validates ? admin::validate_config_changes : admin::alter_config);
+  return change_configs(request, changes, only_validates);
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cctype>
 
-#include "client/admin/groups.h"
 #include "http/url.h"
 #include "services/rest/v3_resources.h"
 
@@ -27,51 +26,50 @@ std::string state_name(std::string_view state) {
   return name;
 }
 
-Json instance_id(const admin::MemberDescription& member) {
-  return member.instance_id ? Json(*member.instance_id) : Json();
+Json instance_id(const kafka::MemberFacts& member) {
+  return member.instance_id.empty() ? Json() : Json(member.instance_id);
 }
 
 // Known only in groups of the type consumer.
-bool uses_classic_protocol(const admin::MemberDescription& member) { return member.uses_consumer_protocol == false; }
+bool uses_classic_protocol(const kafka::MemberFacts& member) { return member.uses_consumer_protocol == false; }
 
-Outcome<admin::GroupDescription> find_group(const AdminRequest& request, const std::string& id) {
-  auto group = request.client.call(fmt::format("Group '{}'", id), admin::describe_group(request.handle(), id));
-  if (group && group->state == "Dead") return refuse(Code::not_found, fmt::format("There is no group '{}'.", id));
-  return group;
+Outcome<kafka::GroupFacts> find_group(const AdminRequest& request, const std::string& id) {
+  return checked(request.admin(fmt::format("Group '{}'", id)).describe_group(id));
 }
 
-Outcome<Json> group_resource(const AdminRequest& request, const std::string& id) {
-  const auto group = find_group(request, id);
-  if (!group) return refuse(group.error());
-  const std::string path = group_path(id);
+Json group_resource(const AdminRequest& request, const kafka::GroupFacts& group) {
+  const std::string path = group_path(group.id);
+  const bool is_classic = group.type == "Classic";
   return v3_resource(request, "KafkaConsumerGroup", path,
-                     {{"consumer_group_id", id},
-                      {"is_simple", group->type == admin::GroupType::classic && group->protocol.empty()},
-                      {"partition_assignor", group->assignor},
-                      {"state", state_name(group->state)},
-                      {"type", group->type == admin::GroupType::classic ? "CLASSIC" : "CONSUMER"},
-                      {"is_mixed_consumer_group", std::ranges::any_of(group->members, uses_classic_protocol)},
-                      {"coordinator", v3_link(request, fmt::format("/brokers/{}", group->coordinator))},
+                     {{"consumer_group_id", group.id},
+                      {"is_simple", is_classic && group.protocol.empty()},
+                      {"partition_assignor", group.assignor},
+                      {"state", state_name(group.state)},
+                      {"type", is_classic ? "CLASSIC" : "CONSUMER"},
+                      {"is_mixed_consumer_group", std::ranges::any_of(group.members, uses_classic_protocol)},
+                      {"coordinator", v3_link(request, fmt::format("/brokers/{}", group.coordinator))},
                       {"consumers", v3_link(request, path + "/consumers")},
                       {"lag_summary", v3_link(request, path + "/lag-summary")}});
 }
 
 Outcome<Json> list_groups(const AdminRequest& request) {
-  const auto listed = request.client.call("Listing groups", admin::list_groups(request.handle()));
-  if (!listed) return refuse(listed.error());
+  HW_ASSIGN(const auto listed, checked(request.admin().list_groups()));
+  std::set<std::string> ids;
+  for (const kafka::GroupName& each : listed)
+    if (each.protocol.empty() || each.protocol == "consumer") ids.insert(each.id);
   Json groups = Json::array();
-  for (const admin::ListedGroup& each : *listed) {
-    if (!each.protocol.empty() && each.protocol != "consumer") continue;
-    auto group = group_resource(request, each.id);
-    if (group) groups.push(std::move(*group));
+  for (auto& [id, described] : request.admin().describe_groups(ids)) {
+    const auto group = checked(std::move(described));
+    if (group) groups.push(group_resource(request, *group));
     // Otherwise it was deleted meanwhile, or the user may list but not describe it.
-    if (!group && group.error().status() >= 500) return group;
+    if (!group && group.error().status() >= 500) return refuse(group.error());
   }
   return v3_list(request, "KafkaConsumerGroup", "/consumer-groups", std::move(groups));
 }
 
 Outcome<Json> get_group(const AdminRequest& request) {
-  return group_resource(request, request.http.parameter("group"));
+  HW_ASSIGN(const auto group, find_group(request, request.http.parameter("group")));
+  return group_resource(request, group);
 }
 
 Outcome<Json> list_consumers(const AdminRequest& request) {
@@ -79,7 +77,7 @@ Outcome<Json> list_consumers(const AdminRequest& request) {
   const auto group = find_group(request, id);
   if (!group) return refuse(group.error());
   Json consumers = Json::array();
-  for (const admin::MemberDescription& member : group->members)
+  for (const kafka::MemberFacts& member : group->members)
     consumers.push(v3_resource(request, "KafkaConsumer", consumer_path(id, member.id),
                                {{"consumer_group_id", id},
                                 {"consumer_id", member.id},
@@ -93,7 +91,7 @@ Outcome<Json> get_consumer(const AdminRequest& request) {
   return v3_select(list_consumers(request), request, "consumer_id", "consumer");
 }
 
-std::string lag_path(const std::string& group, const admin::Partition& partition) {
+std::string lag_path(const std::string& group, const kafka::Partition& partition) {
   return fmt::format("{}/lags/{}/partitions/{}", group_path(group), http::escape(partition.topic), partition.index);
 }
 
@@ -101,11 +99,11 @@ Outcome<Json> list_assignments(const AdminRequest& request) {
   const std::string& id = request.http.parameter("group");
   const auto group = find_group(request, id);
   if (!group) return refuse(group.error());
-  for (const admin::MemberDescription& member : group->members) {
+  for (const kafka::MemberFacts& member : group->members) {
     if (member.id != request.http.parameter("consumer")) continue;
     const std::string path = consumer_path(id, member.id) + "/assignments";
     Json assignments = Json::array();
-    for (const admin::Partition& each : member.assignment)
+    for (const kafka::Partition& each : member.partitions)
       assignments.push(v3_resource(request, "KafkaConsumerAssignment",
                                    fmt::format("{}/{}/partitions/{}", path, http::escape(each.topic), each.index),
                                    {{"consumer_group_id", id},
@@ -137,20 +135,19 @@ Outcome<Json> list_lags(const AdminRequest& request) {
   const std::string& id = request.http.parameter("group");
   const auto group = find_group(request, id);
   if (!group) return refuse(group.error());
-  const auto committed =
-      request.client.call("Reading offsets", admin::list_group_offsets(request.handle(), id, client::Stability::any));
+  const auto committed = request.admin("Reading offsets").group_offsets(id, kafka::Admin::Pending::ignore);
   if (!committed) return refuse(committed.error());
-  admin::Partitions partitions;
+  kafka::Partitions partitions;
   for (const auto& [partition, offset] : *committed) partitions.insert(partition);
-  const auto ends = find_offsets(request, std::move(partitions), kafka::latest);
+  const auto ends = find_offsets(request, partitions, kafka::latest);
   if (!ends) return refuse(ends.error());
-  std::map<admin::Partition, const admin::MemberDescription*> owners;
-  for (const admin::MemberDescription& member : group->members)
-    for (const admin::Partition& partition : member.assignment) owners[partition] = &member;
-  const admin::MemberDescription nobody;
+  std::map<kafka::Partition, const kafka::MemberFacts*> owners;
+  for (const kafka::MemberFacts& member : group->members)
+    for (const kafka::Partition& partition : member.partitions) owners[partition] = &member;
+  const kafka::MemberFacts nobody;
   Json lags = Json::array();
-  for (const auto& [partition, entry] : *committed) {
-    const admin::MemberDescription& owner = owners.contains(partition) ? *owners[partition] : nobody;
+  for (const auto& [partition, offset] : *committed) {
+    const kafka::MemberFacts& owner = owners.contains(partition) ? *owners[partition] : nobody;
     lags.push(v3_resource(request, "KafkaConsumerLag", lag_path(id, partition),
                           {{"consumer_group_id", id},
                            {"topic_name", partition.topic},
@@ -158,9 +155,9 @@ Outcome<Json> list_lags(const AdminRequest& request) {
                            {"consumer_id", owner.id},
                            {"instance_id", instance_id(owner)},
                            {"client_id", owner.client_id},
-                           {"current_offset", entry.offset},
+                           {"current_offset", offset},
                            {"log_end_offset", ends->at(partition)},
-                           {"lag", std::max<Offset>(ends->at(partition) - entry.offset, 0)}}));
+                           {"lag", std::max<Offset>(ends->at(partition) - offset, 0)}}));
   }
   return v3_list(request, "KafkaConsumerLag", group_path(id) + "/lags", std::move(lags));
 }

@@ -3,14 +3,13 @@
 
 #include <algorithm>
 
-#include "client/admin/replicas.h"
 #include "foundation/base/whole_number.h"
 #include "services/rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {
 
-Json partition_resource(const AdminRequest& request, const admin::PartitionDescription& partition) {
+Json partition_resource(const AdminRequest& request, const kafka::PartitionFacts& partition) {
   const std::string& topic = request.http.parameter("topic");
   const std::string path = partition_path(topic, partition.index);
   const Json leader =
@@ -27,7 +26,7 @@ Outcome<Json> list_partitions(const AdminRequest& request) {
   const auto topic = find_topic(request);
   if (!topic) return refuse(topic.error());
   Json partitions = Json::array();
-  for (const admin::PartitionDescription& each : topic->partitions) partitions.push(partition_resource(request, each));
+  for (const kafka::PartitionFacts& each : topic->partitions) partitions.push(partition_resource(request, each));
   return v3_list(request, "KafkaPartition", topic_path(request.http.parameter("topic")) + "/partitions",
                  std::move(partitions));
 }
@@ -41,7 +40,7 @@ Outcome<Json> get_partition(const AdminRequest& request) {
 Outcome<Json> get_partition_offsets(const AdminRequest& request) {
   const auto partition = find_partition(request);
   if (!partition) return refuse(partition.error());
-  const admin::Partition name{request.http.parameter("topic"), partition->index};
+  const kafka::Partition name{request.http.parameter("topic"), partition->index};
   const auto first = find_offsets(request, {name}, kafka::earliest);
   if (!first) return refuse(first.error());
   const auto end = find_offsets(request, {name}, kafka::latest);
@@ -53,15 +52,15 @@ Outcome<Json> get_partition_offsets(const AdminRequest& request) {
                       {"latest_offset", end->at(name)}});
 }
 
-Json replica_resource(const AdminRequest& request, const std::string& topic,
-                      const admin::PartitionDescription& partition, NodeId broker) {
+Json replica_resource(const AdminRequest& request, const std::string& topic, const kafka::PartitionFacts& partition,
+                      NodeId broker) {
   return v3_resource(request, "KafkaReplica",
                      fmt::format("{}/replicas/{}", partition_path(topic, partition.index), broker),
                      {{"topic_name", topic},
                       {"partition_id", partition.index},
                       {"broker_id", broker},
                       {"is_leader", broker == partition.leader},
-                      {"is_in_sync", std::ranges::count(partition.isr, broker) > 0},
+                      {"is_in_sync", std::ranges::count(partition.in_sync, broker) > 0},
                       {"broker", v3_link(request, fmt::format("/brokers/{}", broker))}});
 }
 
@@ -79,11 +78,11 @@ Outcome<Json> list_replicas_of_broker(const AdminRequest& request) {
   if (!metadata) return refuse(metadata.error());
   const std::string& name = request.http.parameter("broker");
   const NodeId broker = whole_number<NodeId>(name).value_or(no_node);
-  if (std::ranges::count(metadata->brokers, broker, &admin::Node::id) == 0)
+  if (std::ranges::count(metadata->brokers, broker, &kafka::Broker::id) == 0)
     return refuse(Code::not_found, fmt::format("There is no broker '{}'.", name));
   Json replicas = Json::array();
   for (const auto& [topic, description] : metadata->topics)
-    for (const admin::PartitionDescription& partition : description->partitions)
+    for (const kafka::PartitionFacts& partition : description->partitions)
       if (std::ranges::count(partition.replicas, broker) > 0)
         replicas.push(replica_resource(request, topic, partition, broker));
   return v3_list(request, "KafkaReplica", fmt::format("/brokers/{}/partition-replicas", broker), std::move(replicas));
@@ -93,7 +92,7 @@ Outcome<Json> get_replica(const AdminRequest& request) {
   return v3_select(list_replicas(request), request, "broker_id", "replica");
 }
 
-Json broker_ids(const admin::Replicas& replicas) {
+Json broker_ids(const std::vector<NodeId>& replicas) {
   Json ids = Json::array();
   for (const NodeId broker : replicas) ids.push(broker);
   return ids;
@@ -101,7 +100,7 @@ Json broker_ids(const admin::Replicas& replicas) {
 
 // "-" stands for all topics or all partitions.
 Outcome<Json> get_reassignments(const AdminRequest& request) {
-  const auto running = request.client.call("Listing reassignments", admin::list_reassignments(request.handle()));
+  const auto running = request.admin().list_reassignments();
   if (!running) return refuse(running.error());
   const std::string& topic = request.http.parameter("topic");
   Json items = Json::array();

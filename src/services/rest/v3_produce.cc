@@ -24,7 +24,7 @@ constexpr Duration body_idle_limit = Duration::from_seconds(10);
 
 // The records that are complete so far.
 struct RecordBatch {
-  std::vector<client::Message> messages;  // of those without an error
+  std::vector<Message> messages;  // of those without an error
   std::vector<Outcome<Json>> entries;
   bool is_malformed = false;  // the start of the next record is unknown
 
@@ -89,18 +89,18 @@ void answer_whole_body(const http::ExchangePtr& exchange, UserClient& client) {
   splitter.end();
   RecordBatch batch = read_batch(splitter, exchange->request(), client.schemas());
   if (batch.entries.empty()) return exchange->respond(error_response({Code::bad_request, "The body has no record."}));
-  client.produce(std::move(batch.messages), UserClient::BadRecord::fails_alone,
+  client.produce(std::move(batch.messages), kafka::BadRecord::fails_alone,
                  [exchange, entries = std::move(batch.entries)](const Deliveries& deliveries) {
                    exchange->respond(batch_response(entries, deliveries, exchange->request()));
                  });
 }
 
 // Returns nothing if the exchange closes first.
-std::optional<Deliveries> produce_and_wait(std::vector<client::Message> messages, UserClient& client,
+std::optional<Deliveries> produce_and_wait(std::vector<Message> messages, UserClient& client,
                                            const http::Exchange& exchange) {
   const auto promise = std::make_shared<std::promise<Deliveries>>();
   std::future<Deliveries> future = promise->get_future();
-  client.produce(std::move(messages), UserClient::BadRecord::fails_alone,
+  client.produce(std::move(messages), kafka::BadRecord::fails_alone,
                  [promise](const Deliveries& deliveries) { promise->set_value(deliveries); });
   while (future.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
     if (exchange.is_closed()) return std::nullopt;
@@ -181,7 +181,7 @@ Outcome<void> post_v3_batch(ClientPool& clients, const http::ExchangePtr& exchan
     batch.add(read_v3_record(record, topic, (*client)->schemas()));
   }
   (*client)->produce(
-      std::move(batch.messages), UserClient::BadRecord::fails_alone,
+      std::move(batch.messages), kafka::BadRecord::fails_alone,
       [exchange, ids = std::move(*ids), pending = std::move(batch.entries)](const Deliveries& deliveries) {
         exchange->respond(multi_status(ids, complete_entries(pending, deliveries, exchange->request())));
       });

@@ -119,10 +119,10 @@ Outcome<EncodedData> encode_part(const Json& json, serde::RecordPart part, const
   return EncodedData{std::move(*bytes), std::move(details)};
 }
 
-Outcome<client::MessageHeader> read_header(const Json& json) {
+Outcome<MessageHeader> read_header(const Json& json) {
   Fields fields(json, {"name", "value"}, Code::bad_request);
   fields.require({"name"});
-  client::MessageHeader header{fields.text("name").value_or(""), {}};
+  MessageHeader header{fields.text("name").value_or(""), {}};
   if (const auto value = fields.text("value")) {
     header.value = crypto::decode_base64(*value);
     if (!header.value) fields.reject("value", "must be base64");
@@ -140,7 +140,7 @@ ApiError as_v3_error(const ApiError& error, std::string_view place) {
 
 Outcome<V3Record> read_v3_record(const Json& json, const std::string& topic, SchemaCache& schemas) {
   Fields fields(json, {"partition_id", "headers", "key", "value", "timestamp"}, Code::bad_request);
-  V3Record record{{topic, fields.int32("partition_id").value_or(client::any_partition),
+  V3Record record{{topic, fields.int32("partition_id").value_or(any_partition),
                    fields.time("timestamp").value_or(io::read_wall().ms)},
                   {}};
   for (const Json& each : fields.array("headers")) {

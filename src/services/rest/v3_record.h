@@ -8,7 +8,7 @@
 namespace highwater::rest {
 
 struct V3Record {
-  client::Message message;
+  Message message;
   Json details;  // the response's timestamp, key and value
 };
 

@@ -59,7 +59,7 @@ std::string partition_path(std::string_view topic, std::int32_t partition) {
 Outcome<Json> call_v3(const Routes& routes, const http::Request& request, AdminHandler handler) {
   const auto client = routes.clients.client_of(request);
   if (!client) return refuse(client.error());
-  const auto cluster = (*client)->call("Describing the cluster", admin::describe_cluster((*client)->handle()));
+  const auto cluster = AdminRequest{request, **client}.admin().describe_cluster();
   if (!cluster) return refuse(cluster.error());
   if (const std::string& id = request.parameter("cluster"); !id.empty() && id != cluster->id)
     return refuse(Code::not_found, fmt::format("There is no cluster '{}'; this one is '{}'.", id, cluster->id));

@@ -1,7 +1,6 @@
 // API v3: topics.
 #include <algorithm>
 
-#include "client/admin/validation.h"
 #include "protocol/api/internal_topics.h"
 #include "services/rest/v3_resources.h"
 
@@ -22,7 +21,7 @@ Json topic_resource(const AdminRequest& request, const std::string& name, std::s
                       {"authorized_operations", Json::array()}});
 }
 
-std::size_t replication_factor(const admin::TopicDescription& topic) {
+std::size_t replication_factor(const kafka::TopicFacts& topic) {
   return topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size();
 }
 
@@ -41,8 +40,8 @@ Outcome<Json> get_topic(const AdminRequest& request) {
   return topic_resource(request, request.http.parameter("topic"), topic->partitions.size(), replication_factor(*topic));
 }
 
-Outcome<std::vector<admin::Replicas>> read_assignments(std::span<const Json> items) {
-  std::vector<admin::Replicas> assignments(items.size());
+Outcome<std::vector<std::vector<NodeId>>> read_assignments(std::span<const Json> items) {
+  std::vector<std::vector<NodeId>> assignments(items.size());
   for (const Json& item : items) {
     Fields fields(item, {"partition_id", "broker_ids"});
     fields.require({"partition_id", "broker_ids"});
@@ -66,19 +65,18 @@ Json assignment_list(const Json& by_partition) {
 
 bool only_validates(const Json& body) { return body["validate_only"].text() == "true"; }
 
-Outcome<admin::NewTopic> read_new_topic(const Json& body) {
+Outcome<kafka::NewTopic> read_new_topic(const Json& body) {
   Fields fields(body, {"topic_name", "partitions_count", "replication_factor", "replicas_assignments", "configs",
                        "validate_only"});
   fields.require({"topic_name"});
   fields.flag("validate_only");
-  admin::NewTopic topic{.name = fields.text("topic_name").value_or(""),
-                        .partitions = fields.int32("partitions_count", -1).value_or(-1),
-                        .replication_factor = static_cast<std::int16_t>(
-                            fields.integer("replication_factor", -1, INT16_MAX).value_or(-1))};
+  kafka::NewTopic topic{.name = fields.text("topic_name").value_or(""),
+                        .partitions = fields.int32("partitions_count", -1),
+                        .replicas = fields.integer("replication_factor", -1, INT16_MAX)};
   for (const Json& item : fields.array("configs")) {
     Fields config(item, {"name", "value"});
     config.require({"name", "value"});
-    topic.configs.emplace_back(config.text("name").value_or(""), config["value"].text());
+    topic.settings[config.text("name").value_or("")] = config["value"].text();
     if (config.error()) return refuse(config.error()->at("configs"));
   }
   const Json& given = fields["replicas_assignments"];
@@ -95,26 +93,30 @@ Outcome<Json> create_topic(const AdminRequest& request) {
   if (!body) return refuse(body.error());
   const auto topic = read_new_topic(*body);
   if (!topic) return refuse(topic.error());
-  const auto create = only_validates(*body) ? admin::validate_new_topic : admin::create_topic;
-  const auto id = request.client.call("Creating the topic", create(request.handle(), *topic));
-  if (!id) return refuse(id.error());
-  const auto metadata = request.client.wait(admin::fetch_metadata(request.handle(), admin::TopicNames{topic->name}));
-  if (metadata && metadata->topics.at(topic->name)) {
-    const admin::TopicDescription& created = *metadata->topics.at(topic->name);
-    return topic_resource(request, topic->name, created.partitions.size(), replication_factor(created));
-  }
+  kafka::Admin admin = request.admin("Creating the topic");
+  const auto done = only_validates(*body) ? admin.validate_topic(*topic) : admin.create_topic(*topic);
+  if (!done) return refuse(done.error());
+  if (const auto created = admin.describe_topic(topic->name))
+    return topic_resource(request, topic->name, created->partitions.size(), replication_factor(*created));
   // The topic was only validated, or the broker that responded does not know it yet.
   if (!topic->assignments.empty())
     return topic_resource(request, topic->name, topic->assignments.size(), topic->assignments.front().size());
-  return topic_resource(request, topic->name, static_cast<std::size_t>(std::max(topic->partitions, 0)),
-                        static_cast<std::size_t>(std::max<int>(topic->replication_factor, 0)));
+  return topic_resource(request, topic->name, static_cast<std::size_t>(std::max(topic->partitions.value_or(0), 0)),
+                        static_cast<std::size_t>(std::max<int>(topic->replicas.value_or(0), 0)));
 }
 
 http::Response post_topic(const Routes& routes, const http::Request& request) {
   const Outcome<Json> topic = call_v3(routes, request, create_topic);
+  const Json body = parse_body(request.body).value_or(Json());
+  // The path does not name the topic.
+  using Audited = services::AuditEvent::Outcome;
+  routes.context.audit(
+      request, {only_validates(body) ? "VALIDATE TOPIC" : "CREATE TOPIC", body["topic_name"].text().substr(0, 255),
+                topic                           ? Audited::done
+                : topic.error().status() == 403 ? Audited::denied
+                                                : Audited::failed});
   if (!topic) return error_response(topic.error());
-  http::Response response =
-      http::Response::json(only_validates(parse_body(request.body).value_or(Json())) ? 200 : 201, *topic);
+  http::Response response = http::Response::json(only_validates(body) ? 200 : 201, *topic);
   response.headers.push_back({"Location", (*topic)["metadata"]["self"].text()});
   return response;
 }
@@ -126,8 +128,7 @@ Outcome<Json> add_partitions(const AdminRequest& request) {
   fields.require({"partitions_count"});
   const std::int32_t total = fields.int32("partitions_count", 1).value_or(0);
   if (fields.error()) return refuse(*fields.error());
-  const auto done = request.client.call(
-      "Adding partitions", admin::create_partitions(request.handle(), request.http.parameter("topic"), total));
+  const auto done = request.admin("Adding partitions").add_partitions(request.http.parameter("topic"), total);
   if (!done) return refuse(done.error());
   auto topic = get_topic(request);
   if (topic) topic->set("partitions_count", total);  // the broker's metadata may lag
@@ -135,8 +136,7 @@ Outcome<Json> add_partitions(const AdminRequest& request) {
 }
 
 Outcome<Json> delete_topic(const AdminRequest& request) {
-  const auto done =
-      request.client.call("Deleting the topic", admin::delete_topic(request.handle(), request.http.parameter("topic")));
+  const auto done = request.admin("Deleting the topic").delete_topic(request.http.parameter("topic"));
   if (!done) return refuse(done.error());
   return Json();
 }
