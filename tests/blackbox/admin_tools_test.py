@@ -51,7 +51,9 @@ class ToolTest(NodeTest):
 class OneNode(ToolTest):
     def setUp(self):
         super().setUp()
-        self.port = self.dev("--override", "offsets.topic.num.partitions=1", "--override", "transaction.state.log.num.partitions=1").port
+        self.port = self.dev("--override", "offsets.topic.num.partitions=1", "--override", "transaction.state.log.num.partitions=1",
+                             "--override", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                             "--override", "super.users=User:ANONYMOUS").port
         for topic in (LONG, "parcels"):
             self.write(topic, [b"x"] * 9)
 

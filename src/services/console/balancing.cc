@@ -56,7 +56,7 @@ Json move_json(const kafka::ReplicaMove& move) {
                        {"bytes_to_copy", move.bytes_to_copy}});
 }
 
-// In the format of `highwater balance --json`.
+// In the format of `highwater balance --output json`.
 Reply preview_plan(Call& call) {
   HW_ASSIGN(const auto plan, plan_for(call));
   Json brokers = Json::array(), partitions = Json::array();

@@ -14,7 +14,7 @@ std::string_view status_name(kafka::ClusterHealth::Status status) {
   return status == degraded ? "degraded" : "critical";
 }
 
-// In the format of `highwater status --json`.
+// In the format of `highwater status --output json`.
 Reply get_health(Call& call) {
   kafka::Admin admin = call.admin();
   HW_ASSIGN(const auto health, checked(kafka::check_health(admin)));
