@@ -115,7 +115,7 @@ highwater_room(client/admin DEPS foundation/crypto client/cluster client/consume
 
 highwater_room(client DEPS client/cluster client/producer client/consumer client/share client/admin TEST_DEPS io/sim)
 highwater_room(client/library DEPS foundation/base foundation/compress foundation/crypto protocol/api protocol/messages protocol/records io io/linux
-  link client)
+  link client client/balance client/health)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
 highwater_room(node DEPS engine/auto_balance auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
