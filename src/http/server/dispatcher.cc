@@ -6,6 +6,7 @@
 #include <ctime>
 #include <exception>
 
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 #include "foundation/base/whole_number.h"
 #include "foundation/json/json.h"
@@ -17,6 +18,7 @@ namespace {
 constexpr std::size_t login_threads = 8;
 constexpr Duration login_check_interval = Duration::from_ms(500);  // below the period of the calls of advance()
 constexpr std::size_t bytes_per_read_timeout = 64 << 10;
+constexpr std::size_t stream_thread_bytes = 64 << 10;  // of its stack and the allocator's cache
 constexpr std::string_view internal_error = "Internal Server Error";
 
 // A handler that forwards another server's response need not remove these.
@@ -43,9 +45,10 @@ Dispatcher::Dispatcher(const ServerOptions& options, const Router& router)
       router_(router),
       log_(*options.log, "highwater.http"),
       budget_(std::make_shared<MemoryBudget>(options.limits)),
+      on_outcome_(options.on_outcome ? std::make_shared<const OnOutcome>(options.on_outcome) : nullptr),
       login_pool_(login_threads, options.limits.pool_queue),
-      handler_pool_(options.limits.pool_threads, options.limits.pool_queue),
-      stream_pool_(options.limits.stream_threads, 0) {}
+      handler_pool_(options.limits.pool_threads, options.limits.pool_queue, options.limits.user_percent),
+      stream_pool_(options.limits.stream_threads, 0, options.limits.user_percent) {}
 
 void Dispatcher::join() {
   for (ThreadPool* pool : {&login_pool_, &stream_pool_, &handler_pool_}) pool->join();
@@ -57,7 +60,7 @@ Rejection Dispatcher::headers_too_large() const {
 
 Response Dispatcher::error(const Rejection& rejection) const {
   Response response = options_.error_format(rejection.status, rejection.message);
-  if (rejection.status == 503) response.headers.push_back({"Retry-After", "1"});
+  if (rejection.status == 429 || rejection.status == 503) response.headers.push_back({"Retry-After", "1"});
   return response;
 }
 
@@ -81,7 +84,7 @@ StreamPtr Dispatcher::open(Request request, const RequestSource& source) {
   request.peer = source.peer;
   const OriginVerdict verdict = check_origin(options_.origin_policy, *source.scope, request);
   const Router::Match match = router_.match(request);
-  auto stream = std::make_shared<Stream>(std::move(request), *source.listener, budget_);
+  auto stream = std::make_shared<Stream>(std::move(request), *source.listener, budget_, on_outcome_);
   stream->progress() = {.route = match.route,
                         .received = now_,
                         .login_checked = now_,
@@ -119,7 +122,7 @@ std::optional<Response> Dispatcher::screen(const Request& request, OriginVerdict
       return error({403, "This method is not in access.control.allow.methods."});
   }
   if (is_stopping_) return error({503, "The server is shutting down."});
-  if (budget_->is_exceeded()) return error(overloaded());
+  if (budget_->is_exceeded()) return error(server_overloaded());
   if (match.status == 400) return error({400, "The URL is not percent-encoded UTF-8, or has over 1000 parameters."});
   if (match.route == nullptr) {
     Response response = error({match.status, fmt::format("HTTP {} {}", match.status, reason_phrase(match.status))});
@@ -147,15 +150,16 @@ bool Dispatcher::needs_login(const Route* route) const {
 }
 
 void Dispatcher::authenticate(const StreamPtr& stream) {
-  if (!needs_login(stream->progress().route)) return stream->admit(nullptr);
-  if (auto identity = options_.authenticator->cached(stream->request())) return stream->admit(std::move(identity));
-  const bool is_queued = login_pool_.submit([this, stream] {
+  Authenticator* authenticator = options_.authenticator;
+  if (!needs_login(stream->progress().route)) return stream->admit(nullptr, authenticator);
+  if (auto identity = authenticator->cached(stream->request())) return stream->admit(std::move(identity), authenticator);
+  const auto queued = login_pool_.submit([this, stream] {
     run_guarded(*stream, [&] {
       auto identity = options_.authenticator->authenticate(stream->request());
-      identity ? stream->admit(std::move(*identity)) : stream->respond(std::move(identity.error()));
+      identity ? stream->admit(std::move(*identity), options_.authenticator) : stream->respond(std::move(identity.error()));
     });
   });
-  if (!is_queued) fail(*stream, overloaded());
+  if (!queued) fail(*stream, queued.error());
 }
 
 // Only a rejection ends the request, so that streams outlast an outage of whatever checks the logins.
@@ -165,7 +169,7 @@ void Dispatcher::authenticate_again(const StreamPtr& stream) {
   progress.login_checked = now_;
   if (!stream->status().is_admitted || options_.authenticator->cached(stream->request())) return;
   if (stream->is_checking_login().exchange(true)) return;
-  const bool is_queued = login_pool_.submit([this, stream] {
+  const auto queued = login_pool_.submit([this, stream] {
     run_guarded(*stream, [&] {
       auto identity = options_.authenticator->authenticate(stream->request());
       if (identity || identity.error().status != 401) return;
@@ -174,7 +178,7 @@ void Dispatcher::authenticate_again(const StreamPtr& stream) {
     });
     stream->is_checking_login() = false;
   });
-  if (!is_queued) stream->is_checking_login() = false;
+  if (!queued) stream->is_checking_login() = false;
 }
 
 void Dispatcher::receive_body(Stream& stream, std::string_view bytes) {
@@ -184,7 +188,8 @@ void Dispatcher::receive_body(Stream& stream, std::string_view bytes) {
     progress.body_deadline = Instant::never();
   progress.body_bytes += bytes.size();
   if (const auto rejection = check_body_size(*progress.route, progress.body_bytes)) return fail(stream, *rejection);
-  if (!progress.is_dispatched && budget_->is_exceeded()) return fail(stream, overloaded());
+  if (!progress.is_dispatched)
+    if (const auto fits = stream.request().usage->check(); !fits) return fail(stream, fits.error());
   stream.append_body(bytes);
 }
 
@@ -203,9 +208,18 @@ void Dispatcher::advance(const StreamPtr& stream) {
     stream->move_body_to_request();
   }
   progress.is_dispatched = true;
-  if (route.options.run == Run::loop) return run_handler(stream, route);
+  if (const auto dispatched = dispatch(stream, route); !dispatched) fail(*stream, dispatched.error());
+}
+
+Result<void, Rejection> Dispatcher::dispatch(const StreamPtr& stream, const Route& route) {
+  RequestUsage& usage = *stream->request().usage;
+  HW_TRY(usage.try_add(route.options.run == Run::thread ? stream_thread_bytes : 0));
+  if (route.options.run == Run::loop) {
+    run_handler(stream, route);
+    return {};
+  }
   ThreadPool& pool = route.options.run == Run::pool ? handler_pool_ : stream_pool_;
-  if (!pool.submit([this, stream, &route] { run_handler(stream, route); })) fail(*stream, overloaded());
+  return pool.submit([this, stream, &route] { run_handler(stream, route); }, usage.user());
 }
 
 void Dispatcher::run_handler(const StreamPtr& stream, const Route& route) const {
@@ -220,7 +234,8 @@ void Dispatcher::run_handler(const StreamPtr& stream, const Route& route) const 
 
 void Dispatcher::offload(const ExchangePtr& exchange, AsyncHandler handler) {
   auto job = [this, exchange, handler = std::move(handler)] { run_guarded(*exchange, [&] { handler(exchange); }); };
-  if (!handler_pool_.submit(std::move(job))) fail(*exchange, overloaded());
+  if (const auto queued = handler_pool_.submit(std::move(job), exchange->request().usage->user()); !queued)
+    fail(*exchange, queued.error());
 }
 
 std::span<const FieldView> Dispatcher::begin_response(Stream& stream, const Stream::Status& status) {

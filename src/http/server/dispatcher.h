@@ -49,7 +49,6 @@ class Dispatcher {
 
   Rejection headers_too_large() const;
   static Rejection too_slow() { return {408, "The request arrived too slowly."}; }
-  static Rejection overloaded() { return {503, "The server is overloaded. Try again later."}; }
 
  private:
   Response error(const Rejection& rejection) const;
@@ -58,6 +57,7 @@ class Dispatcher {
   bool needs_login(const Route* route) const;
   void authenticate(const StreamPtr& stream);
   void authenticate_again(const StreamPtr& stream);
+  Result<void, Rejection> dispatch(const StreamPtr& stream, const Route& route);
   void run_handler(const StreamPtr& stream, const Route& route) const;
   void run_guarded(Exchange& exchange, const auto& work) const;
   void add_cors_fields(const Request& request);
@@ -67,6 +67,7 @@ class Dispatcher {
   const Router& router_;
   Logger log_;
   std::shared_ptr<MemoryBudget> budget_;
+  std::shared_ptr<const OnOutcome> on_outcome_;
   Instant now_;
   bool is_stopping_ = false;
   std::vector<FieldView> fields_;

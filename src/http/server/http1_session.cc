@@ -77,7 +77,7 @@ class Http1Session final : public Session {
     if (input.size() >= dispatcher_.limits().header_bytes) return dispatcher_.headers_too_large();
     if (!is_token(input.substr(0, 1))) return malformed("it does not start with a method");
     if (input.substr(current_.head_scanned).contains("\n\n")) return malformed("lines must end with CR LF");
-    if (dispatcher_.budget().is_exceeded()) return Dispatcher::overloaded();
+    if (dispatcher_.budget().is_exceeded()) return server_overloaded();
     current_.head_scanned = std::max<std::size_t>(input.size(), 3) - 3;
     current_.head_deadline = std::min(current_.head_deadline, dispatcher_.now() + dispatcher_.limits().read_timeout);
     if (dispatcher_.now() >= current_.head_deadline) return Dispatcher::too_slow();

@@ -7,8 +7,8 @@
 
 namespace highwater::http {
 
-// An upper bound of the memory for parsing `text`, with one further copy of its strings.
-std::size_t json_memory_bytes(std::string_view text);
+// An upper bound of the memory for parsing `text`, which has no comments, and for two further copies of its strings.
+std::size_t json_memory_bytes(std::string_view text, const Json::ParseOptions& options = {});
 
 // The memory stays reserved until the request ends.
 Result<Json, Rejection> parse_json_body(const Request& request, const Json::ParseOptions& options = {});

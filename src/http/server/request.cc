@@ -1,6 +1,12 @@
 #include "http/server/request.h"
 
+#include "http/server/usage.h"
+
 namespace highwater::http {
+
+Result<void, Rejection> Request::reserve(std::size_t bytes) const {
+  return usage ? usage->try_add(bytes) : Result<void, Rejection>();
+}
 
 std::string_view Request::path() const { return std::string_view(target).substr(0, target.find('?')); }
 

@@ -192,7 +192,7 @@ class ThreadedServer final : public Server {
     dispatcher_.offload(exchange, std::move(handler));
   }
   std::size_t open_connections() const override { return open_; }
-  std::size_t buffered_bytes() const override { return dispatcher_.budget().used; }
+  std::size_t buffered_bytes() const override { return dispatcher_.budget().used(); }
 
  private:
   ServerOptions options_;

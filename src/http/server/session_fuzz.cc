@@ -22,7 +22,7 @@ void run(ByteView input) {
   fixture.session.reset();
   HW_CHECK(!fixture.held || fixture.held->is_closed());
   fixture.held.reset();
-  HW_CHECK(fixture.dispatcher.budget().used == 0);
+  HW_CHECK(fixture.dispatcher.budget().used() == 0);
 }
 
 std::vector<Input> seeds() {

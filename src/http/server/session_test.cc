@@ -22,7 +22,7 @@ TEST_CASE("requests may be split at any byte") {
     for (std::size_t at = 0; at < input.size(); at += step) output += fixture.send(input.substr(at, step));
     CHECK(output.contains("\r\n\r\nabcHTTP/1.1 200"));
     CHECK(output.ends_with("\r\n\r\nde"));
-    CHECK(fixture.dispatcher.budget().used == 0);
+    CHECK(fixture.dispatcher.budget().used() == 0);
   }
 }
 
@@ -121,7 +121,7 @@ TEST_CASE("a body beyond the memory limit gets a 503 and is freed") {
   fixture.send(std::string(10'000, 'x'));
   CHECK(status_of(fixture.send("x")) == 503);
   fixture.session.reset();
-  CHECK(fixture.dispatcher.budget().used == 0);
+  CHECK(fixture.dispatcher.budget().used() == 0);
 }
 
 TEST_CASE("a streamed body waits for its reader") {

@@ -13,17 +13,19 @@ std::chrono::nanoseconds wait_time(Duration timeout) {
 
 }  // namespace
 
-Stream::Stream(Request request, StreamListener& listener, std::shared_ptr<MemoryBudget> budget)
-    : request_(std::move(request)), budget_(std::move(budget)), listener_(&listener) {
+Stream::Stream(Request request, StreamListener& listener, std::shared_ptr<MemoryBudget> budget,
+               std::shared_ptr<const OnOutcome> on_outcome)
+    : request_(std::move(request)), on_outcome_(std::move(on_outcome)), listener_(&listener) {
+  request_.usage = std::make_shared<RequestUsage>(std::move(budget));
   head_bytes_ = sizeof(Stream) + request_.target.size();
   for (const auto* fields : {&request_.headers, &request_.path_parameters, &request_.query_parameters})
     for (const Field& field : *fields) head_bytes_ += sizeof field + field.name.size() + field.value.size();
   account();
 }
 
-Stream::~Stream() { budget_->adjust(share_, 0); }
+Stream::~Stream() { request_.usage->adjust(share_, 0); }
 
-void Stream::account() { budget_->adjust(share_, head_bytes_ + request_.body.size() + input_.size() + output_.size()); }
+void Stream::account() { request_.usage->adjust(share_, head_bytes_ + request_.body.size() + input_.size() + output_.size()); }
 
 void Stream::notify() {
   account();
@@ -31,6 +33,8 @@ void Stream::notify() {
 }
 
 void Stream::start_response(Response response, Phase phase) {
+  if (on_outcome_ && progress_.route != nullptr && !has_outcome_.exchange(true))
+    (*on_outcome_)(request_, *progress_.route, response);
   const std::lock_guard lock(mutex_);
   if (!is_open() || phase_ != Phase::pending) return;
   output_ = ByteQueue(std::exchange(response.body, {}));
@@ -44,7 +48,9 @@ void Stream::start_response(Response response, Phase phase) {
 bool Stream::write(std::string_view bytes) {
   const std::lock_guard lock(mutex_);
   if (!is_open() || phase_ != Phase::streaming) return false;
-  if (output_.size() > (budget_->is_exceeded() ? stream_window_bytes : budget_->limits.stream_backlog_bytes)) {
+  RequestUsage& usage = *request_.usage;
+  if (output_.size() > usage.budget().limits().stream_backlog_bytes ||
+      (output_.size() > stream_window_bytes && !usage.check())) {
     phase_ = Phase::aborted;
   } else {
     output_.append(bytes);
@@ -106,9 +112,10 @@ void Stream::on_close(std::function<void()> callback) {
   callback();
 }
 
-void Stream::admit(std::shared_ptr<const Identity> identity) {
+void Stream::admit(std::shared_ptr<const Identity> identity, Authenticator* authenticator) {
   const std::lock_guard lock(mutex_);
   request_.identity = std::move(identity);
+  if (authenticator != nullptr) request_.usage->set_user(authenticator->user_name(request_));
   is_admitted_ = true;
   notify();
 }
@@ -123,6 +130,7 @@ Stream::Status Stream::status() const {
 void Stream::append_body(std::string_view bytes) {
   const std::lock_guard lock(mutex_);
   if (!is_open()) return;
+  if (input_.size() + bytes.size() > input_.capacity()) request_.usage->budget().note_freed(input_.size());
   input_ += bytes;
   account();
   changed_.notify_all();

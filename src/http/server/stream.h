@@ -7,24 +7,14 @@
 #include <mutex>
 
 #include "http/server/byte_queue.h"
-#include "http/server/options.h"
+#include "http/server/usage.h"
 
 namespace highwater::http {
 
 // In each direction, the sender is paused at this many queued bytes.
 inline constexpr std::size_t stream_window_bytes = 256 << 10;
 
-// Shared, because a handler may keep an exchange for longer than the server lives.
-struct MemoryBudget {
-  Limits limits;
-  std::atomic<std::size_t> used = 0;
-
-  bool is_exceeded() const { return used > limits.memory_bytes; }
-  // Changes one holder's share.
-  void adjust(std::size_t& share, std::size_t bytes) {
-    if (bytes != share) used += bytes - std::exchange(share, bytes);
-  }
-};
+using OnOutcome = decltype(ServerOptions::on_outcome);
 
 class StreamListener {
  public:
@@ -57,7 +47,9 @@ class Stream final : public Exchange {
     bool is_cross_origin = false;
   };
 
-  Stream(Request request, StreamListener& listener, std::shared_ptr<MemoryBudget> budget);
+  // `on_outcome` may be null.
+  Stream(Request request, StreamListener& listener, std::shared_ptr<MemoryBudget> budget,
+         std::shared_ptr<const OnOutcome> on_outcome = nullptr);
   ~Stream() override;
 
   const Request& request() const override { return request_; }
@@ -74,7 +66,7 @@ class Stream final : public Exchange {
   void on_close(std::function<void()> callback) override;
 
   // The request has passed all checks. Any thread.
-  void admit(std::shared_ptr<const Identity> identity);
+  void admit(std::shared_ptr<const Identity> identity, Authenticator* authenticator);
   // Set while a further check of the login is queued or running. Any thread.
   std::atomic<bool>& is_checking_login() { return is_checking_login_; }
   Status status() const;
@@ -98,7 +90,8 @@ class Stream final : public Exchange {
 
   Request request_;
   Progress progress_;
-  std::shared_ptr<MemoryBudget> budget_;
+  std::shared_ptr<const OnOutcome> on_outcome_;
+  std::atomic<bool> has_outcome_ = false;
   std::size_t head_bytes_ = 0;
   std::atomic<bool> is_checking_login_ = false;
 

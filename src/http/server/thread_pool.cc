@@ -2,59 +2,103 @@
 
 #include <condition_variable>
 #include <deque>
+#include <list>
+#include <map>
 #include <mutex>
 #include <system_error>
 #include <thread>
 #include <vector>
 
+#include "http/server/usage.h"
+
 namespace highwater::http {
 
 struct ThreadPool::State {
+  struct User {
+    std::size_t active = 0;  // jobs in `queue` or running; from 1 to user_threads_max
+    std::list<Job> held;     // empty unless `active` is at its maximum
+  };
+  using Users = std::map<std::string, User>;
+  struct Entry {
+    Job job;
+    Users::iterator user;  // users.end() for none
+  };
+
   void work() {
     std::unique_lock lock(mutex);
     for (;;) {
       changed.wait(lock, [this] { return joining || !queue.empty(); });
       if (queue.empty()) return;
-      Job job = std::move(queue.front());
+      Entry entry = std::move(queue.front());
       queue.pop_front();
       lock.unlock();
-      job();
-      job = nullptr;
+      entry.job();
+      entry.job = nullptr;
       lock.lock();
-      --unfinished;
+      finish(entry.user);
     }
   }
 
-  std::size_t threads_max;
-  std::size_t queued_max;
+  void finish(Users::iterator user) {
+    --unfinished;
+    if (user != users.end() && !user->second.held.empty()) {
+      queue.push_back({std::move(user->second.held.front()), user});
+      return user->second.held.pop_front();
+    }
+    --active;
+    if (user != users.end() && --user->second.active == 0) users.erase(user);
+  }
+
+  bool start_thread_if_needed() {
+    if (active < threads.size() || threads.size() >= threads_max) return true;
+    try {
+      threads.emplace_back([this] { work(); });
+    } catch (const std::system_error&) {
+      return false;
+    }
+    return true;
+  }
+
+  std::size_t threads_max, queued_max, user_threads_max, user_queued_max;
   std::mutex mutex;
   std::condition_variable changed;
-  std::deque<Job> queue;
-  std::size_t unfinished = 0;
+  std::deque<Entry> queue;
+  Users users;
+  std::size_t active = 0;      // jobs in `queue` or running
+  std::size_t unfinished = 0;  // these and the held ones
   bool joining = false;
   std::vector<std::jthread> threads;
 };
 
-ThreadPool::ThreadPool(std::size_t threads_max, std::size_t queued_max) : state_(new State{threads_max, queued_max}) {}
+ThreadPool::ThreadPool(std::size_t threads_max, std::size_t queued_max, std::size_t user_percent)
+    : state_(new State{threads_max, queued_max, user_share(threads_max, user_percent),
+                       queued_max == 0 ? 0 : user_share(queued_max, user_percent)}) {}
 
 ThreadPool::~ThreadPool() { join(); }
 
-bool ThreadPool::submit(Job job) {
+Result<void, Rejection> ThreadPool::submit(Job job, const std::string& user) {
   State& state = *state_;
   std::unique_lock lock(state.mutex);
-  if (state.joining || state.unfinished >= state.threads_max + state.queued_max) return false;
-  if (state.unfinished >= state.threads.size() && state.threads.size() < state.threads_max) {
-    try {
-      state.threads.emplace_back([&state] { state.work(); });
-    } catch (const std::system_error&) {
-      return false;
-    }
+  if (state.joining || state.unfinished >= state.threads_max + state.queued_max)
+    return std::unexpected(server_overloaded());
+  auto own = state.users.find(user);
+  if (own != state.users.end() && own->second.active >= state.user_threads_max) {
+    if (own->second.held.size() >= state.user_queued_max) return std::unexpected(user_overloaded());
+    own->second.held.push_back(std::move(job));
+    ++state.unfinished;
+    return {};
   }
+  if (!state.start_thread_if_needed()) return std::unexpected(server_overloaded());
+  if (!user.empty()) {
+    own = state.users.try_emplace(user).first;
+    ++own->second.active;
+  }
+  ++state.active;
   ++state.unfinished;
-  state.queue.push_back(std::move(job));
+  state.queue.push_back({std::move(job), own});
   lock.unlock();
   state.changed.notify_one();
-  return true;
+  return {};
 }
 
 void ThreadPool::join() {

@@ -4,6 +4,9 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
+
+#include "http/server/reservation.h"
 
 namespace highwater::http {
 
@@ -11,11 +14,13 @@ class ThreadPool {
  public:
   using Job = std::move_only_function<void()>;
 
-  ThreadPool(std::size_t threads_max, std::size_t queued_max);
+  // One user gets `user_percent` of the threads and of the queue.
+  ThreadPool(std::size_t threads_max, std::size_t queued_max, std::size_t user_percent = 100);
   ~ThreadPool();
 
-  // Returns false if all threads are busy and the queue is full, or after join().
-  bool submit(Job job);
+  // Fails with 429 if the user's share is full, and with 503 if the pool is, or after join(). Jobs without a user have
+  // no share.
+  Result<void, Rejection> submit(Job job, const std::string& user = {});
   // Waits for all submitted jobs.
   void join();
 

@@ -1,0 +1,121 @@
+#include "http/server/usage.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/try.h"
+
+// jemalloc's; null in a program with another allocator.
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
+
+namespace highwater::http {
+namespace {
+
+bool add_up_to(std::atomic<std::size_t>& counter, std::size_t bytes, std::size_t limit) {
+  std::size_t before = counter;
+  while (before <= limit && bytes <= limit - before)
+    if (counter.compare_exchange_weak(before, before + bytes)) return true;
+  return false;
+}
+
+}  // namespace
+
+std::size_t user_share(std::size_t limit, std::size_t percent) {
+  return std::max<std::size_t>(limit / 100 * percent + limit % 100 * percent / 100, 1);
+}
+
+Rejection server_overloaded() { return {503, "The server is overloaded. Try again later."}; }
+
+Rejection user_overloaded() {
+  return {429, "This user's other requests take up its share of the server (highwater.http.max.user.percent)."};
+}
+
+void MemoryBudget::adjust(std::size_t& share, std::size_t bytes) {
+  const std::size_t before = std::exchange(share, bytes);
+  if (bytes == before) return;
+  used_ += bytes - before;
+  bytes < before ? note_freed(before - bytes) : purge_if_needed();
+}
+
+bool MemoryBudget::try_add(std::size_t bytes) {
+  if (!add_up_to(used_, bytes, limits_.memory_bytes)) return false;
+  purge_if_needed();
+  return true;
+}
+
+// jemalloc keeps freed pages for ten seconds, in arenas that other threads do not use.
+void MemoryBudget::purge_if_needed() {
+  const std::size_t freed = freed_;
+  if (freed < limits_.memory_bytes / 16 || used_ + freed <= limits_.memory_bytes || freed_.exchange(0) == 0) return;
+  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
+}
+
+MemoryBudget::UserBytes MemoryBudget::bytes_of(const std::string& user) {
+  const std::lock_guard lock(mutex_);
+  if (users_.size() >= next_sweep_size_) {
+    std::erase_if(users_, [](const auto& entry) { return entry.second.use_count() == 1; });
+    next_sweep_size_ = 2 * users_.size() + 64;
+  }
+  UserBytes& bytes = users_[user];
+  if (!bytes) bytes = std::make_shared<std::atomic<std::size_t>>(0);
+  return bytes;
+}
+
+RequestUsage::~RequestUsage() {
+  std::size_t all = bytes_;
+  adjust(all, 0);
+}
+
+void RequestUsage::set_user(const std::string& name) {
+  if (name.empty()) return;
+  const std::lock_guard lock(mutex_);
+  if (user_ == name) return;
+  if (user_bytes_) *user_bytes_ -= bytes_;
+  user_ = name;
+  user_bytes_ = budget_->bytes_of(name);
+  *user_bytes_ += bytes_;
+}
+
+std::string RequestUsage::user() const {
+  const std::lock_guard lock(mutex_);
+  return user_;
+}
+
+void RequestUsage::adjust(std::size_t& share, std::size_t bytes) {
+  if (bytes == share) return;
+  const std::lock_guard lock(mutex_);
+  bytes_ += bytes - share;
+  if (user_bytes_) *user_bytes_ += bytes - share;
+  budget_->adjust(share, bytes);
+}
+
+Result<void, Rejection> RequestUsage::try_adjust(std::size_t& share, std::size_t bytes) {
+  if (bytes <= share) {
+    adjust(share, bytes);
+  } else {
+    HW_TRY(try_add(bytes - share));
+    share = bytes;
+  }
+  return {};
+}
+
+Result<void, Rejection> RequestUsage::try_add(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  const Limits& limits = budget_->limits();
+  const std::size_t limit = user_bytes_ ? user_share(limits.memory_bytes, limits.user_percent) : limits.memory_bytes;
+  if (bytes_ > limit || bytes > limit - bytes_)
+    return std::unexpected(
+        Rejection{413, fmt::format("The request needs more than {} bytes of memory (highwater.http.max.memory.bytes{}).",
+                                   limit, user_bytes_ ? " and highwater.http.max.user.percent" : "")});
+  if (user_bytes_ && !add_up_to(*user_bytes_, bytes, limit)) return std::unexpected(user_overloaded());
+  if (!budget_->try_add(bytes)) {
+    if (user_bytes_) *user_bytes_ -= bytes;
+    return std::unexpected(server_overloaded());
+  }
+  bytes_ += bytes;
+  return {};
+}
+
+}  // namespace highwater::http
