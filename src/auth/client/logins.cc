@@ -2,12 +2,16 @@
 
 #include <algorithm>
 
+#include "auth/client/renewable_login.h"
 #include "auth/settings/sasl_settings.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
 
-LoginResult client_login(const Properties& values) { return node_login(values, "", "sasl.mechanism"); }
+LoginResult client_login(const Properties& values) {
+  if (auto renewable = RenewableLogin::find(values)) return renewable;
+  return node_login(values, "", "sasl.mechanism");
+}
 
 bool is_client_sasl_key(std::string_view key) {
   constexpr std::string_view keys[] = {"sasl.client.callback.handler.class",
