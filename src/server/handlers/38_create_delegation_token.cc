@@ -22,6 +22,9 @@ io::Task<messages::CreateDelegationTokenResponse> create_delegation_token(
   if (!may_use_token_apis(context.peer)) co_return refusal(api::ErrorCode::delegation_token_request_not_allowed);
   if (owner != caller.principal && !context.allows(Operation::create_tokens, Resource::user, owner))
     co_return refusal(api::ErrorCode::delegation_token_authorization_failed);
+  // Services learn their users' principals from this refusal, which must not depend on the controller.
+  for (const auto& renewer : request.renewers)
+    if (renewer.principal_type != "User") co_return refusal(api::ErrorCode::invalid_principal_type);
   auto asked = ask_controller<messages::CreateDelegationTokenResponse>(request, context, caller);
   co_return co_await std::move(asked);
 }
