@@ -152,17 +152,19 @@ bool Dispatcher::needs_login(const Route* route) const {
 void Dispatcher::authenticate(const StreamPtr& stream) {
   Authenticator* authenticator = options_.authenticator;
   if (!needs_login(stream->progress().route)) return stream->admit(nullptr, authenticator);
-  if (auto identity = authenticator->cached(stream->request())) return stream->admit(std::move(identity), authenticator);
+  if (auto identity = authenticator->cached(stream->request()))
+    return stream->admit(std::move(identity), authenticator);
   const auto queued = login_pool_.submit([this, stream] {
     run_guarded(*stream, [&] {
       auto identity = options_.authenticator->authenticate(stream->request());
-      identity ? stream->admit(std::move(*identity), options_.authenticator) : stream->respond(std::move(identity.error()));
+      identity ? stream->admit(std::move(*identity), options_.authenticator)
+               : stream->respond(std::move(identity.error()));
     });
   });
   if (!queued) fail(*stream, queued.error());
 }
 
-// Only a rejection ends the request, so that streams outlast an outage of whatever checks the logins.
+// Only a refusal ends the request, so that streams outlast an outage of whatever checks the logins.
 void Dispatcher::authenticate_again(const StreamPtr& stream) {
   Stream::Progress& progress = stream->progress();
   if (now_ < progress.login_checked + login_check_interval || !needs_login(progress.route)) return;
@@ -172,7 +174,7 @@ void Dispatcher::authenticate_again(const StreamPtr& stream) {
   const auto queued = login_pool_.submit([this, stream] {
     run_guarded(*stream, [&] {
       auto identity = options_.authenticator->authenticate(stream->request());
-      if (identity || identity.error().status != 401) return;
+      if (identity || identity.error().status >= 500) return;
       stream->respond(std::move(identity.error()));
       stream->abort();  // acts only if a streamed response had begun
     });

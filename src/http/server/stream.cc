@@ -25,7 +25,9 @@ Stream::Stream(Request request, StreamListener& listener, std::shared_ptr<Memory
 
 Stream::~Stream() { request_.usage->adjust(share_, 0); }
 
-void Stream::account() { request_.usage->adjust(share_, head_bytes_ + request_.body.size() + input_.size() + output_.size()); }
+void Stream::account() {
+  request_.usage->adjust(share_, head_bytes_ + request_.body.size() + input_.size() + output_.size());
+}
 
 void Stream::notify() {
   account();

@@ -106,9 +106,9 @@ Result<void, Rejection> RequestUsage::try_add(std::size_t bytes) {
   const Limits& limits = budget_->limits();
   const std::size_t limit = user_bytes_ ? user_share(limits.memory_bytes, limits.user_percent) : limits.memory_bytes;
   if (bytes_ > limit || bytes > limit - bytes_)
-    return std::unexpected(
-        Rejection{413, fmt::format("The request needs more than {} bytes of memory (highwater.http.max.memory.bytes{}).",
-                                   limit, user_bytes_ ? " and highwater.http.max.user.percent" : "")});
+    return std::unexpected(Rejection{
+        413, fmt::format("The request needs more than {} bytes of memory (highwater.http.max.memory.bytes{}).", limit,
+                         user_bytes_ ? " and highwater.http.max.user.percent" : "")});
   if (user_bytes_ && !add_up_to(*user_bytes_, bytes, limit)) return std::unexpected(user_overloaded());
   if (!budget_->try_add(bytes)) {
     if (user_bytes_) *user_bytes_ -= bytes;

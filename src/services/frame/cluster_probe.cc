@@ -6,6 +6,10 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
+#include "foundation/base/try.h"
+#include "protocol/api/principal_text.h"
+#include "protocol/messages/create_delegation_token_request.h"
+#include "protocol/messages/create_delegation_token_response.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"
 #include "protocol/messages/describe_groups_request.h"
@@ -74,32 +78,61 @@ io::Task<admin::Result<Operations>> operations_of(admin::Client client, api::Acl
                                          [=] { return describe_group_once(client, names[0]); });
 }
 
+using Principal = std::optional<std::string>;
+
+// A broker refuses a delegation token with a renewer that is no user, and names the requester in that response. This
+// needs no permission and works with tokens disabled. Kafka: KafkaApis.handleCreateTokenRequest.
+io::Task<admin::Result<Principal>> requester_of_refused_token(admin::Client client) {
+  messages::CreateDelegationTokenRequest request{.max_lifetime_ms = 1};
+  request.renewers.emplace_back().principal_type = "PrincipalProbe";
+  const auto parse = [](const messages::CreateDelegationTokenResponse& response, NodeId) -> admin::Result<Principal> {
+    using enum api::ErrorCode;
+    const api::ErrorCode code{response.error_code};
+    if (code == request_timed_out || code == not_controller) return admin::fail(code);
+    // Other errors come with a placeholder.
+    const bool names_requester = code == invalid_principal_type || code == delegation_token_request_not_allowed ||
+                                 code == delegation_token_auth_disabled;
+    const std::string_view name = response.principal_name.view();
+    if (!names_requester || name.empty() || name == "ANONYMOUS") return std::nullopt;
+    return api::principal_text(response.principal_type.view(), name);
+  };
+  return admin::call<messages::CreateDelegationTokenResponse, Principal>(client, admin::Target::any_broker(),
+                                                                         std::move(request), parse);
+}
+
 }  // namespace
 
-ClusterProbe::ClusterProbe(std::shared_ptr<kafka::Loop> loop) : loop_(std::move(loop)) {}
+ClusterProbe::ClusterProbe(std::unique_ptr<kafka::Loop> loop) : loop_(std::move(loop)) {}
 
-ClusterProbe::~ClusterProbe() {
-  loop_->call([this] { cluster_.reset(); });
-}
+ClusterProbe::~ClusterProbe() = default;
 
-kafka::Result<std::unique_ptr<ClusterProbe>> ClusterProbe::open(const kafka::Config& config) {
-  auto loop = kafka::Loop::start();
-  if (!loop) return std::unexpected(loop.error());
-  return ClusterProbe(std::move(*loop)).with_config(config);
-}
-
-kafka::Result<std::unique_ptr<ClusterProbe>> ClusterProbe::with_config(const kafka::Config& config) const {
+kafka::Result<std::unique_ptr<ClusterProbe>> ClusterProbe::open(const kafka::Config& config,
+                                                                const kafka::Runtime& runtime) {
   kafka::Config limited = config;
   limited.emplace("request.timeout.ms", std::to_string(probe_timeout.ms()));
-  const auto settings = kafka::read_admin_settings(limited);
-  if (!settings) return std::unexpected(settings.error());
-  std::unique_ptr<ClusterProbe> probe(new ClusterProbe(loop_));
-  loop_->call([&] { probe->cluster_ = std::make_unique<client::Cluster>(loop_->reactor(), settings->cluster); });
-  return probe;
+  HW_ASSIGN(auto settings, kafka::read_admin_settings(limited));
+  settings.cluster.identity.clear();
+  HW_ASSIGN(auto loop, kafka::Loop::attach(std::move(settings.cluster), &runtime));
+  return std::unique_ptr<ClusterProbe>(new ClusterProbe(std::move(loop)));
+}
+
+kafka::Result<Principal> ClusterProbe::principal() const {
+  auto name = loop_->wait(requester_of_refused_token(probe_client(loop_->cluster())));
+  if (name) return std::move(*name);
+  kafka::Error error = kafka::failed(name.error().cause, "Asking for the user's principal");
+  if (error.kind == kafka::Error::Kind::unsupported) return std::nullopt;
+  return std::unexpected(std::move(error));
+}
+
+kafka::Result<admin::AclBindings> ClusterProbe::acls() const {
+  const std::optional<admin::AclTarget> all;
+  auto bindings = loop_->wait(admin::describe_acls(probe_client(loop_->cluster()), all));
+  if (!bindings) return std::unexpected(kafka::failed(bindings.error().cause, "Listing the ACLs"));
+  return std::move(*bindings);
 }
 
 kafka::Result<void> ClusterProbe::ping() const {
-  const admin::Client client = probe_client(*cluster_);
+  const admin::Client client = probe_client(loop_->cluster());
   const auto status = loop_->wait(
       admin::with_retries<void>(client, api::ApiKey::metadata, [client] { return admin::refresh_nodes(client); }));
   if (!status) return std::unexpected(kafka::failed(status.error().cause, "Connecting to the cluster"));
@@ -111,7 +144,7 @@ kafka::Result<Operations> ClusterProbe::authorized_operations(api::AclResource r
   Operations operations;
   while (!names.empty()) {
     const std::size_t count = resource == api::AclResource::topic ? std::min(names.size(), topics_per_request) : 1;
-    auto part = loop_->wait(operations_of(probe_client(*cluster_), resource, names.first(count)));
+    auto part = loop_->wait(operations_of(probe_client(loop_->cluster()), resource, names.first(count)));
     if (part) {
       operations.merge(*part);
     } else if (!part.error().is(api::ErrorCode::group_authorization_failed)) {

@@ -2,20 +2,18 @@
 // super users and any authorizer are respected, and the service needs no right to read ACLs. Thread-safe; calls block.
 #pragma once
 
-#include <highwater/client.h>
+#include <highwater/runtime.h>
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
-#include "protocol/api/acl.h"
+#include "client/admin/acls.h"
 
 namespace highwater::kafka {
 class Loop;
-}
-namespace highwater::client {
-class Cluster;
 }
 
 namespace highwater::services {
@@ -25,21 +23,21 @@ class ClusterProbe {
   // By resource name. Bit n stands for the operation with the number n. A missing name has none.
   using Operations = std::map<std::string, std::uint32_t, std::less<>>;
 
-  // Validates the settings, but does not connect.
-  static kafka::Result<std::unique_ptr<ClusterProbe>> open(const kafka::Config& config);
-  // A probe that shares this one's thread.
-  kafka::Result<std::unique_ptr<ClusterProbe>> with_config(const kafka::Config& config) const;
+  // Validates the settings, but does not connect. A probe shares no connection, so its first call is a new login.
+  static kafka::Result<std::unique_ptr<ClusterProbe>> open(const kafka::Config& config, const kafka::Runtime& runtime);
   ~ClusterProbe();
 
   kafka::Result<void> ping() const;
+  // The brokers' name for these credentials, as "User:alice". Nothing if the cluster does not tell it.
+  kafka::Result<std::optional<std::string>> principal() const;
+  kafka::Result<client::admin::AclBindings> acls() const;
   // The cluster's name is empty.
   kafka::Result<Operations> authorized_operations(api::AclResource resource, std::span<const std::string> names) const;
 
  private:
-  explicit ClusterProbe(std::shared_ptr<kafka::Loop> loop);
+  explicit ClusterProbe(std::unique_ptr<kafka::Loop> loop);
 
-  std::shared_ptr<kafka::Loop> loop_;
-  std::unique_ptr<client::Cluster> cluster_;
+  std::unique_ptr<kafka::Loop> loop_;
 };
 
 }  // namespace highwater::services

@@ -24,11 +24,14 @@ std::string_view resource_name(api::AclResource resource, std::string_view name)
   return resource == api::AclResource::cluster ? "" : name;
 }
 
-class AnonymousUser final : public User {
+class LocalUser final : public User {
  public:
-  bool is_anonymous() const override { return true; }
+  LocalUser(std::string principal, std::string id) : principal_(std::move(principal)), id_(std::move(id)) {}
+
+  bool is_anonymous() const override { return id_ == anonymous_principal; }
+  bool acts_as_service() const override { return true; }
   const std::string& principal() const override { return principal_; }
-  const std::string& id() const override { return principal_; }
+  const std::string& id() const override { return id_; }
   kafka::Config client_config(kafka::Config base) const override { return base; }
   Result<bool> may(const Permission&) const override { return true; }
   Result<std::vector<bool>> may_each(api::AclOperation, api::AclResource,
@@ -38,7 +41,8 @@ class AnonymousUser final : public User {
   std::optional<bool> may_cached(const Permission&) const override { return true; }
 
  private:
-  std::string principal_ = "User:ANONYMOUS";
+  std::string principal_;
+  std::string id_;
 };
 
 class ClusterUser final : public User {
@@ -130,9 +134,15 @@ class ClusterUser final : public User {
 
 UserPtr make_cluster_user(VerifiedLogin login) { return std::make_shared<ClusterUser>(std::move(login)); }
 
-UserPtr make_anonymous_user() { return std::make_shared<AnonymousUser>(); }
+UserPtr make_anonymous_user() {
+  return std::make_shared<LocalUser>(std::string(anonymous_principal), std::string(anonymous_principal));
+}
 
-std::string denial_message(const User& user, const Permission& permission) {
+UserPtr make_local_user(std::string_view name, std::string id) {
+  return std::make_shared<LocalUser>(fmt::format("User:{}", name), std::move(id));
+}
+
+std::string_view operation_name(api::AclOperation operation) {
   constexpr std::string_view operations[] = {"UNKNOWN",
                                              "ANY",
                                              "ALL",
@@ -149,17 +159,21 @@ std::string denial_message(const User& user, const Permission& permission) {
                                              "CREATE_TOKENS",
                                              "DESCRIBE_TOKENS",
                                              "TWO_PHASE_COMMIT"};
+  return operations[static_cast<std::size_t>(operation)];
+}
+
+std::string resource_text(const Permission& permission) {
+  if (permission.resource == api::AclResource::cluster) return "the cluster";
+  return fmt::format("{} {}", permission.resource == api::AclResource::topic ? "topic" : "group", permission.name);
+}
+
+std::string denial_message(const User& user, const Permission& permission) {
   using enum api::AclOperation;
   // Brokers report the operations only to those who may describe the resource.
   const bool implies_describe =
       permission.operation >= read && permission.operation <= describe && permission.operation != create;
-  const std::string resource =
-      permission.resource == api::AclResource::cluster
-          ? "the cluster"
-          : fmt::format("{} {}", permission.resource == api::AclResource::topic ? "topic" : "group", permission.name);
-  return fmt::format("{} needs {}{} on {}.", user.principal(),
-                     operations[static_cast<std::size_t>(permission.operation)],
-                     implies_describe ? "" : " and DESCRIBE", resource);
+  return fmt::format("{} needs {}{} on {}.", user.principal(), operation_name(permission.operation),
+                     implies_describe ? "" : " and DESCRIBE", resource_text(permission));
 }
 
 }  // namespace highwater::services

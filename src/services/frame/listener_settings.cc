@@ -28,6 +28,7 @@ http::Limits read_limits(Settings& settings, http::Limits limits) {
   count("highwater.http.max.memory.bytes", limits.memory_bytes, 1 << 20, INT64_MAX);
   count("highwater.http.max.connections", limits.connections, 1, 1'000'000);
   count("highwater.http.max.streams", limits.stream_threads, 1, 100'000);
+  count("highwater.http.max.user.percent", limits.user_percent, 1, 100);
   count("thread.pool.max", limits.pool_threads, 1, 10'000);
   count("request.queue.capacity", limits.pool_queue, 1, INT32_MAX);
   duration("highwater.http.read.timeout.ms", limits.read_timeout);

@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "auth/providers/config_providers.h"
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 #include "foundation/metrics/process.h"
+#include "http/server/usage.h"
 #include "services/frame/client_settings.h"
 #include "services/frame/listener_settings.h"
 #include "services/frame/login.h"
@@ -15,13 +17,23 @@
 namespace highwater::services {
 namespace {
 
+void write_runtime_metrics(const kafka::RuntimeCounters& counters, metrics::TextWriter& out) {
+  out.gauge("highwater_runtime_clients", "Kafka clients of this process.").add(counters.clients);
+  out.gauge("highwater_runtime_tasks", "Background tasks of this process.").add(counters.tasks);
+  out.gauge("highwater_runtime_queued_tasks", "Tasks that wait for a thread.").add(counters.queued_tasks);
+  out.gauge("highwater_runtime_threads", "Threads that run tasks.").add(counters.threads);
+  out.gauge("highwater_runtime_blocked_threads", "Threads whose task is waiting.").add(counters.blocked_threads);
+}
+
 class RunningService final : public ServiceHost, private Context {
  public:
-  RunningService(ServiceSpec spec, Launch launch)
-      : spec_(std::move(spec)),
+  RunningService(ServiceSpec spec, Launch launch, kafka::Runtime runtime)
+      : runtime_(std::move(runtime)),
+        spec_(std::move(spec)),
         launch_(std::move(launch)),
         settings_(launch_.properties),
-        log_(*launch_.log, fmt::format("highwater.{}", spec_.verb)) {}
+        log_(*launch_.log, fmt::format("highwater.{}", spec_.verb)),
+        audit_(*launch_.log, spec_.verb) {}
 
   ~RunningService() override {
     if (!is_started_) return;
@@ -51,7 +63,7 @@ class RunningService final : public ServiceHost, private Context {
 
   void maintain() override {
     if (tls_) tls_->reload_if_changed(log_);
-    login_->remove_expired();
+    login_->maintain();
   }
 
  private:
@@ -68,15 +80,18 @@ class RunningService final : public ServiceHost, private Context {
         if (providers->uses(key)) settings_.find(key);
     client_config_ = read_kafka_config(settings_, {{"bootstrap.servers", "localhost:9092"}}, spec_.client_prefixes);
     peer_options_ = {tls_ ? tls_->as_client() : http::ClientTls{}, authorization_from_sasl(client_config_)};
-    auto probe = ClusterProbe::open(client_config_);
+    auto probe = ClusterProbe::open(client_config_, runtime());
     if (!probe) return settings_.reject("Kafka client", probe.error().text);
     probe_ = std::move(*probe);
-    login_.emplace(LoginSettings::read(settings_, client_config_), *probe_, spec_.error_format, log_);
+    LoginSettings login = LoginSettings::read(settings_, client_config_);
+    if (spec_.has_own_login != nullptr && spec_.has_own_login(settings_.all())) login.is_required = true;
+    login_.emplace(std::move(login), runtime(), audit_, spec_.error_format, log_);
     if (exposes_client_certificate())
       settings_.reject(
           "authentication.method",
           "every HTTP client would act with the service's Kafka certificate; set highwater.login.bootstrap.servers "
-          "and highwater.login.security.protocol to a SASL listener, require client certificates, or set NONE");
+          "and highwater.login.security.protocol to a SASL listener, set highwater.login.password.file, require client "
+          "certificates, or set NONE");
   }
 
   bool exposes_client_certificate() {
@@ -95,6 +110,7 @@ class RunningService final : public ServiceHost, private Context {
     options_.authenticator = &*login_;
     options_.log = launch_.log;
     options_.on_response = std::bind_front(&RequestMetrics::record, &request_metrics_);
+    options_.on_outcome = std::bind_front(&AuditLog::record_outcome, &audit_);
     auto listening = http::Server::listen(options_);
     if (!listening) return failure(listening.error().text + "; check the setting listeners");
     server_ = std::move(*listening);
@@ -140,8 +156,9 @@ class RunningService final : public ServiceHost, private Context {
     metrics::write_process_metrics(out);
     request_metrics_.write(out);
     out.gauge("highwater_http_connections", "Open HTTP connections.").add(server_->open_connections());
-    out.gauge("highwater_http_buffered_bytes", "Bytes of requests and unsent responses.")
+    out.gauge("highwater_http_buffered_bytes", "Memory of requests, their results and unsent responses.")
         .add(server_->buffered_bytes());
+    write_runtime_metrics(runtime().counters(), out);
     if (tls_) {
       const io::tls::ContextHandle context = tls_->source()->current();
       out.gauge("highwater_http_certificate_expiry_timestamp_seconds", "When the listener's certificate expires.")
@@ -155,13 +172,16 @@ class RunningService final : public ServiceHost, private Context {
   http::Router& router() override { return server_->router(); }
   kafka::Config read_client_config(std::initializer_list<std::string_view> prefixes) override {
     kafka::Config config = read_kafka_config(settings_, client_config_, prefixes);
-    if (const auto probe = probe_->with_config(config); !probe) settings_.reject("Kafka client", probe.error().text);
+    if (const auto probe = ClusterProbe::open(config, runtime_); !probe)
+      settings_.reject("Kafka client", probe.error().text);
     return config;
   }
   http::ClientOptions read_http_client_options(std::string_view prefix) override {
     return read_http_client_settings(settings_, std::string(prefix), client_config_);
   }
+  void set_session_lookup(Login::SessionLookup lookup) override { login_->set_session_lookup(std::move(lookup)); }
   const kafka::Config& client_config() const override { return client_config_; }
+  const kafka::Runtime& runtime() const override { return runtime_; }
   const http::ClientOptions& peer_client_options() const override { return peer_options_; }
   const std::vector<std::string>& urls() const override { return urls_; }
   const std::string& invoked_as() const override { return launch_.invoked_as; }
@@ -170,9 +190,26 @@ class RunningService final : public ServiceHost, private Context {
   LogSink& log_sink() override { return *launch_.log; }
   http::Server& server() override { return *server_; }
   bool requires_login() const override { return login_->is_required(); }
+  LoginMethods login_methods() const override { return login_->methods(); }
+  Duration login_cache_time() const override { return login_->cache_time(); }
   Result<UserPtr, http::Response> login(std::string_view authorization) override {
-    return login_->check(authorization, "the login form");
+    return login_->check(authorization, nullptr);
   }
+  Result<UserPtr, http::Response> login(const http::Request& request, std::string_view authorization) override {
+    HW_ASSIGN(UserPtr user, login_->check(authorization, &request));
+    return attach(request, std::move(user));
+  }
+  Result<UserPtr, http::Response> login_verified(const http::Request& request, std::string_view name) override {
+    return attach(request, make_local_user(name, fmt::format("verified {}", name)));
+  }
+  Result<UserPtr, http::Response> attach(const http::Request& request, UserPtr user) const {
+    if (user->is_anonymous() || request.usage->user() == user->principal()) return user;
+    request.usage->set_user(user->principal());
+    if (const auto fits = request.usage->check(); !fits)
+      return std::unexpected(spec_.error_format(fits.error().status, fits.error().message));
+    return user;
+  }
+  void audit(const http::Request& request, const AuditEvent& event) override { audit_.record(request, event); }
   std::optional<http::Response> deny(const http::Request& request, const Permission& permission) override {
     const UserPtr user = user_of(request);
     if (!user) return spec_.error_format(401, "Unauthorized");
@@ -186,10 +223,12 @@ class RunningService final : public ServiceHost, private Context {
     if (launch_.on_failure) launch_.on_failure();
   }
 
+  kafka::Runtime runtime_;
   ServiceSpec spec_;
   Launch launch_;
   Settings settings_;
   Logger log_;
+  AuditLog audit_;
   std::vector<http::Url> listeners_;
   std::optional<ListenerTls> tls_;
   http::ServerOptions options_;
@@ -208,7 +247,9 @@ class RunningService final : public ServiceHost, private Context {
 }  // namespace
 
 Result<std::unique_ptr<ServiceHost>, StartError> ServiceHost::start(const ServiceSpec& spec, Launch launch) {
-  auto host = std::make_unique<RunningService>(spec, std::move(launch));
+  auto runtime = launch.runtime ? *launch.runtime : kafka::Runtime::open();
+  if (!runtime) return std::unexpected(StartError{false, {runtime.error().text}});
+  auto host = std::make_unique<RunningService>(spec, std::move(launch), std::move(*runtime));
   if (const auto running = host->run(); !running) return std::unexpected(running.error());
   return host;
 }

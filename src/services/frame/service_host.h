@@ -27,7 +27,7 @@ class ServiceHost {
   // Stops the service.
   virtual ~ServiceHost() = default;
 
-  // Reloads certificates and expires logins. Call it about once a second.
+  // Reloads certificates and the password file, and expires logins. Call it about once a second.
   virtual void maintain() = 0;
 };
 

@@ -27,6 +27,7 @@ ServiceProcess::ServiceProcess(const program::LogOptions& log)
 int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {
   Hosted& hosted = services_.emplace_back();
   launch.log = &log_;
+  if (runtime_) launch.runtime = *runtime_;
   launch.on_failure = [this, &hosted] {
     hosted.has_failed = true;
     changed_.notify_all();

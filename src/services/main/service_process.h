@@ -37,6 +37,7 @@ class ServiceProcess final : private program::SignalListener {
   std::atomic<int> stop_signal_ = 0;
   std::mutex mutex_;
   std::condition_variable changed_;
+  kafka::Result<kafka::Runtime> runtime_ = kafka::Runtime::open();  // on failure, each service tries and reports it
   std::list<Hosted> services_;
   program::SignalWatch signals_;
 };
