@@ -32,6 +32,7 @@ class Server {
   // Continues a Run::loop handler on the pool. Responds with 503 if the pool's queue is full.
   virtual void offload(const ExchangePtr& exchange, AsyncHandler handler) = 0;
 
+  virtual const Limits& limits() const = 0;
   virtual std::size_t open_connections() const = 0;
   virtual std::size_t buffered_bytes() const = 0;
 };

@@ -23,7 +23,10 @@ Stream::Stream(Request request, StreamListener& listener, std::shared_ptr<Memory
   account();
 }
 
-Stream::~Stream() { request_.usage->adjust(share_, 0); }
+Stream::~Stream() {
+  request_.usage->adjust(share_, 0);
+  request_.usage->end_request();
+}
 
 void Stream::account() {
   request_.usage->adjust(share_, head_bytes_ + request_.body.size() + input_.size() + output_.size());

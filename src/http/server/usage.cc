@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-
 // jemalloc's; null in a program with another allocator.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
 
@@ -63,10 +61,7 @@ MemoryBudget::UserBytes MemoryBudget::bytes_of(const std::string& user) {
   return bytes;
 }
 
-RequestUsage::~RequestUsage() {
-  std::size_t all = bytes_;
-  adjust(all, 0);
-}
+void RequestUsage::end_request() { adjust(request_share_, 0); }
 
 void RequestUsage::set_user(const std::string& name) {
   if (name.empty()) return;
@@ -94,17 +89,29 @@ void RequestUsage::adjust(std::size_t& share, std::size_t bytes) {
 Result<void, Rejection> RequestUsage::try_adjust(std::size_t& share, std::size_t bytes) {
   if (bytes <= share) {
     adjust(share, bytes);
-  } else {
-    HW_TRY(try_add(bytes - share));
-    share = bytes;
+    return {};
   }
-  return {};
+  const std::lock_guard lock(mutex_);
+  return try_grow(share, bytes - share);
 }
 
 Result<void, Rejection> RequestUsage::try_add(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
+  return try_grow(request_share_, bytes);
+}
+
+bool RequestUsage::has_headroom() const {
+  const std::lock_guard lock(mutex_);
+  return budget_->used() < budget_->limits().memory_bytes / 2 && (!user_bytes_ || *user_bytes_ < limit() / 2);
+}
+
+std::size_t RequestUsage::limit() const {
   const Limits& limits = budget_->limits();
-  const std::size_t limit = user_bytes_ ? user_share(limits.memory_bytes, limits.user_percent) : limits.memory_bytes;
+  return user_bytes_ ? user_share(limits.memory_bytes, limits.user_percent) : limits.memory_bytes;
+}
+
+Result<void, Rejection> RequestUsage::try_grow(std::size_t& share, std::size_t bytes) {
+  const std::size_t limit = this->limit();
   if (bytes_ > limit || bytes > limit - bytes_)
     return std::unexpected(Rejection{
         413, fmt::format("The request needs more than {} bytes of memory (highwater.http.max.memory.bytes{}).", limit,
@@ -115,6 +122,7 @@ Result<void, Rejection> RequestUsage::try_add(std::size_t bytes) {
     return std::unexpected(server_overloaded());
   }
   bytes_ += bytes;
+  share += bytes;
   return {};
 }
 

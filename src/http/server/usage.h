@@ -46,9 +46,6 @@ class MemoryBudget {
 class RequestUsage {
  public:
   explicit RequestUsage(std::shared_ptr<MemoryBudget> budget) : budget_(std::move(budget)) {}
-  ~RequestUsage();
-  RequestUsage(const RequestUsage&) = delete;
-  RequestUsage& operator=(const RequestUsage&) = delete;
 
   MemoryBudget& budget() const { return *budget_; }
   // From now on, the request's memory also counts for this user. An empty name changes nothing.
@@ -59,19 +56,27 @@ class RequestUsage {
   void adjust(std::size_t& share, std::size_t bytes);
   // The same within the limits. See Reservation::resize().
   Result<void, Rejection> try_adjust(std::size_t& share, std::size_t bytes);
-  // Grows a share that lasts as long as this object.
+  // Grows the share that lasts until end_request().
   Result<void, Rejection> try_add(std::size_t bytes);
+  void end_request();
   // Fails if a limit is exceeded already.
   Result<void, Rejection> check() { return try_add(0); }
+  // Whether less than half of the memory and of the user's share is in use, so that a cache may keep some.
+  bool has_headroom() const;
 
   // Whether the handler has written the request's line of the audit log.
   std::atomic<bool>& is_audited() { return is_audited_; }
 
  private:
+  // These need the lock.
+  std::size_t limit() const;
+  Result<void, Rejection> try_grow(std::size_t& share, std::size_t bytes);
+
   std::shared_ptr<MemoryBudget> budget_;
   std::atomic<bool> is_audited_ = false;
   mutable std::mutex mutex_;
   std::size_t bytes_ = 0;  // the sum of all shares; part of the budget, and of *user_bytes_ if that is set
+  std::size_t request_share_ = 0;
   std::string user_;
   MemoryBudget::UserBytes user_bytes_;
 };

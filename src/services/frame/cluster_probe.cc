@@ -104,7 +104,12 @@ io::Task<admin::Result<Principal>> requester_of_refused_token(admin::Client clie
 
 ClusterProbe::ClusterProbe(std::unique_ptr<kafka::Loop> loop) : loop_(std::move(loop)) {}
 
-ClusterProbe::~ClusterProbe() = default;
+// The last reference to a user may go in a client's callback, and one event loop must not wait for another.
+ClusterProbe::~ClusterProbe() {
+  if (!loop_->is_current()) return;
+  io::LinuxReactor& reactor = loop_->reactor();
+  reactor.post([loop = std::move(loop_)]() mutable { loop.reset(); });
+}
 
 kafka::Result<std::unique_ptr<ClusterProbe>> ClusterProbe::open(const kafka::Config& config,
                                                                 const kafka::Runtime& runtime) {

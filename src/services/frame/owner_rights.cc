@@ -118,16 +118,17 @@ OwnerGrants OwnerGrants::from_json(const Json& json) {
 }
 
 struct OwnerRights::State {
-  // Returns the result of a listing that began at or after `oldest`. Concurrent calls share one.
-  kafka::Result<metadata::AclIndex> acls_since(Instant oldest) {
+  // Returns the result of a listing that began at most `age` before `time`. Concurrent calls share one.
+  kafka::Result<metadata::AclIndex> acls_since(Instant time, Duration age = {}) {
     const kafka::BlockingScope blocking;
     const std::lock_guard lock(mutex);
-    if (listed_at && *listed_at >= oldest) return acls;
+    if (listed_at && time - *listed_at <= age) return acls;
     if (!probe) {
       HW_ASSIGN(probe, ClusterProbe::open(context.client_config(), context.runtime()));
     }
     listed_at = io::read_monotonic();
-    acls = probe->acls().transform(index_of);
+    const auto listed = probe->acls();
+    acls = listed ? kafka::Result<metadata::AclIndex>(index_of(*listed)) : std::unexpected(listed.error());
     // Otherwise each caller would wait for its own timeout while the cluster is down.
     if (!acls) listed_at = io::read_monotonic();
     if (!acls && hides_acls(acls.error()) && !std::exchange(has_warned, true))
@@ -168,7 +169,7 @@ Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permis
 Result<std::optional<std::string>> OwnerRights::find_loss(const OwnerGrants& owner) {
   if (owner.grants.empty()) return std::nullopt;
   const Instant now = io::read_monotonic();
-  auto acls = state_->acls_since(now - state_->context.login_cache_time());
+  auto acls = state_->acls_since(now, state_->context.login_cache_time());
   // The cached ACLs may be older than the grant, if another instance recorded it.
   if (acls && first_loss(*acls, owner)) acls = state_->acls_since(now);
   if (!acls) return failure(acls.error().text);
