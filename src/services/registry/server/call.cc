@@ -5,9 +5,24 @@
 #include <set>
 #include <utility>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
+#include "http/server/json_body.h"
 
 namespace highwater::registry {
+namespace {
+
+// A parsed schema, its canonical form and its record, per byte of its text. JSON schemas add their document.
+constexpr std::size_t parsed_schema_factor = 16;
+constexpr std::size_t result_copies = 4;
+
+Outcome<void> reserve_for(const http::Request& request, std::size_t bytes) {
+  const auto reserved = request.reserve(bytes);
+  if (!reserved) return refuse(static_cast<Code>(reserved.error().status), reserved.error().message);
+  return {};
+}
+
+}  // namespace
 
 std::string Call::qualified(std::string_view name) const {
   return qualify(name, context_named(request.parameter("context")));
@@ -35,11 +50,17 @@ Show Call::show() const {
 }
 
 Outcome<Json> Call::body() const {
-  auto json = Json::parse(request.body);
-  if (!json) return refuse(Code::bad_request, "The request body is not JSON: " + json.error().text);
+  auto json = http::parse_json_body(request);
+  if (!json && json.error().status != 400) return refuse(static_cast<Code>(json.error().status), json.error().message);
+  if (!json) return refuse(Code::bad_request, "The request body is not JSON: " + json.error().message);
   if (!json->is_object()) return refuse(Code::bad_request, "The request body must be a JSON object");
+  // A larger one is refused unparsed.
+  if (const std::string& schema = (*json)["schema"].text(); schema.size() <= serde::max_schema_bytes)
+    HW_TRY(reserve_for(request, http::json_memory_bytes(schema) + parsed_schema_factor * schema.size()));
   return std::move(*json);
 }
+
+Outcome<void> Call::reserve_result(std::size_t bytes) const { return reserve_for(request, result_copies * bytes); }
 
 Outcome<bool> Call::may_read_referrer(std::vector<VersionKey> versions) const {
   std::set<std::string> subjects;
@@ -90,6 +111,9 @@ Outcome<Json> Call::paged(Json all) const {
 }
 
 Outcome<Json> Call::paged(std::span<const std::string> all) const {
+  std::size_t bytes = 0;
+  for (const std::string& item : all) bytes += sizeof(Json) + item.size();
+  HW_TRY(reserve_result(bytes));
   Json items = Json::array();
   for (const std::string& item : all) items.push(item);
   return paged(std::move(items));

@@ -45,7 +45,10 @@ struct Call {
   Show show() const;
   std::string_view format() const { return request.query("format").value_or(""); }
   bool qualifies_references() const { return request.query("referenceFormat") == "qualified"; }
+  // Also reserves the memory for parsing the schema in it.
   Outcome<Json> body() const;
+  // For a response with so many bytes of schemas or names. It is held as a document and as text.
+  Outcome<void> reserve_result(std::size_t bytes) const;
 
   // Whether the user may read a subject that refers to one of the versions, directly or through others.
   Outcome<bool> may_read_referrer(std::vector<VersionKey> versions) const;
@@ -72,6 +75,9 @@ struct Operation {
   Reply reply = Reply::json;
   // Optional. Tried first, on the event loop; returns null if the handler has to respond.
   Json (*shortcut)(const Call& call) = nullptr;
+
+  // Of the POST requests, only a registration is one.
+  bool is_change() const { return method == "POST" ? path == "/subjects/{subject}/versions" : method != "GET"; }
 };
 
 std::span<const Operation> schema_operations();

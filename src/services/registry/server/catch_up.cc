@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 namespace highwater::registry {
@@ -21,53 +20,46 @@ std::unexpected<kafka::Error> timed_out() {
 }  // namespace
 
 struct CatchUp::Shared {
-  void run() {
+  kafka::Milliseconds step() {
     std::unique_lock lock(mutex);
-    for (;;) {
-      requested.wait(lock, [this] { return is_stopping || wanted > started; });
-      if (is_stopping) return;
-      ++started;
-      running_since = Clock::now();
-      lock.unlock();
-      auto outcome = read_to_end();
-      lock.lock();
-      running_since.reset();
-      result = std::move(outcome);
-      finished = started;
-      completed.notify_all();
-    }
+    if (wanted == started) return kafka::Task::until_woken;
+    ++started;
+    running_since = Clock::now();
+    lock.unlock();
+    auto outcome = read_to_end();
+    lock.lock();
+    running_since.reset();
+    result = std::move(outcome);
+    finished = started;
+    completed.notify_all();
+    return kafka::Task::until_woken;
   }
 
   // Returns the number of the next read.
   std::uint64_t request() {
     wanted = started + 1;
-    requested.notify_one();
+    task.wake();
     return wanted;
   }
 
   ReadToEnd read_to_end;
   std::mutex mutex;
-  std::condition_variable requested, completed;
+  std::condition_variable completed;
   std::uint64_t wanted = 0, started = 0, finished = 0;
   std::optional<Clock::time_point> running_since;
   kafka::Result<void> result;
-  bool is_stopping = false;
-  std::thread thread;
+  kafka::Task task;  // last: its step uses the other members
 };
 
-CatchUp::CatchUp(ReadToEnd read_to_end) : shared_(std::make_unique<Shared>()) {
+CatchUp::CatchUp(const kafka::Runtime& runtime, ReadToEnd read_to_end) : shared_(std::make_unique<Shared>()) {
   shared_->read_to_end = std::move(read_to_end);
-  shared_->thread = std::thread([this] { shared_->run(); });
+  shared_->task = runtime.create_task([this] {
+    const kafka::BlockingScope blocking;
+    return shared_->step();
+  });
 }
 
-CatchUp::~CatchUp() {
-  {
-    const std::lock_guard lock(shared_->mutex);
-    shared_->is_stopping = true;
-  }
-  shared_->requested.notify_one();
-  shared_->thread.join();
-}
+CatchUp::~CatchUp() { shared_->task.stop(); }
 
 kafka::Result<void> CatchUp::wait(kafka::Milliseconds limit) {
   std::unique_lock lock(shared_->mutex);

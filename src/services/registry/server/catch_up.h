@@ -1,8 +1,8 @@
-// Lets requests see what other instances wrote. One thread reads the topic to its end for all waiting requests, so a
+// Lets requests see what other instances wrote. One task reads the topic to its end for all waiting requests, so a
 // request can give up while the cluster does not respond. Thread-safe.
 #pragma once
 
-#include <highwater/client.h>
+#include <highwater/runtime.h>
 
 #include <functional>
 #include <memory>
@@ -13,7 +13,7 @@ class CatchUp {
  public:
   using ReadToEnd = std::function<kafka::Result<void>()>;
 
-  explicit CatchUp(ReadToEnd read_to_end);
+  CatchUp(const kafka::Runtime& runtime, ReadToEnd read_to_end);
   // A running `read_to_end` must have been interrupted.
   ~CatchUp();
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "services/registry/operations/registration.h"
 #include "services/registry/server/call.h"
@@ -13,6 +14,7 @@ namespace {
 constexpr std::size_t max_shortcut_bytes = 64 << 10;
 constexpr std::size_t max_shortcut_uses = 16;
 constexpr std::size_t max_search_bytes = 128 << 20;
+constexpr std::size_t described_version_bytes = 4 * sizeof(Json::Member);  // without the schema
 
 struct Found {
   std::string context;
@@ -78,6 +80,7 @@ Outcome<std::vector<Found>> readable_by_guid(const Call& call) {
 }
 
 Outcome<Json> describe(const Call& call, const State& state, const Found& found) {
+  HW_TRY(call.reserve_result(found.schema->bytes()));
   Json object = Json::object();
   object.add("guid", guid_text(found.schema->guid));
   found.schema->write(object);
@@ -188,6 +191,7 @@ Outcome<Json> describe_page(const Call& call, std::span<const std::string> subje
       if (!page.includes(index++)) continue;
       if ((bytes += entry.second.schema->bytes()) > max_search_bytes)
         return refuse(Code::too_large, "The response would exceed 128 MiB: use a smaller limit");
+      HW_TRY(call.reserve_result(entry.second.schema->bytes() + described_version_bytes));
       Json& item = list.push(describe_version(*state, subject, entry, {}).value_or(Json()));
       if (const auto found = aliases.find(subject); found != aliases.end()) item.add("aliases", found->second);
     }

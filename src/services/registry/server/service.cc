@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "http/server/thread_pool.h"
+#include "http/server/usage.h"
 #include "services/registry/server/call.h"
 
 namespace highwater::registry {
@@ -31,6 +32,14 @@ Response response_for(const Request& request, const Outcome<Json>& outcome, Oper
   if (outcome->is_null()) return {204};
   const auto type = http::negotiate(request.header("Accept").value_or(""), media_types).value_or(media_types[0]);
   return {200, std::string(type), reply == Operation::Reply::text ? outcome->text() : outcome->dump()};
+}
+
+// "DELETE /subjects/{subject}/versions/3 permanently"
+std::string action_of(const Operation& operation, const Request& request) {
+  std::string action = fmt::format("{} {}", operation.method, operation.path);
+  if (constexpr std::string_view name = "{version}"; action.ends_with(name))
+    action.replace(action.size() - name.size(), name.size(), request.parameter("version"));
+  return operation.method == "DELETE" && request.query_flag("permanent") ? action + " permanently" : action;
 }
 
 StoreOptions read_store_options(services::Context& context) {
@@ -71,7 +80,8 @@ class RegistryService final : public services::Service {
       : context_(context),
         options_(read_api_options(context.settings())),
         cluster_name_(context.settings().text("schema.registry.group.id", "schema-registry")),
-        store_(std::move(store)) {
+        store_(std::move(store)),
+        lookups_(lookup_threads, lookup_queue, context.server().limits().user_percent) {
     for (const auto operations : {schema_operations(), subject_operations(), config_operations()}) {
       for (const Operation& operation : operations) {
         add_route(std::string(operation.path), operation);
@@ -95,7 +105,8 @@ class RegistryService final : public services::Service {
 
   void add_route(const std::string& path, const Operation& operation) {
     if (operation.shortcut == nullptr) {
-      context_.router().add(operation.method, path, std::bind_front(&RegistryService::serve, this, operation));
+      context_.router().add(operation.method, path, std::bind_front(&RegistryService::serve, this, operation),
+                            {.audit = http::Audit::denials});
     } else {
       context_.router().add_async(operation.method, path,
                                   std::bind_front(&RegistryService::serve_on_loop, this, operation), {http::Run::loop});
@@ -104,8 +115,18 @@ class RegistryService final : public services::Service {
 
   Response serve(const Operation& operation, const Request& request) {
     Call call = call_for(request);
+    const Outcome<Json> outcome = run(operation, call);
+    if (operation.is_change()) {
+      using enum services::AuditEvent::Outcome;
+      const auto result = outcome ? done : outcome.error().status() == 403 ? denied : failed;
+      context_.audit(request, {action_of(operation, request), call.scope(), result});
+    }
+    return response_for(request, outcome, operation.reply);
+  }
+
+  Outcome<Json> run(const Operation& operation, Call& call) {
     const auto freshness = store_->refresh();
-    if (!freshness) return response_for(request, std::unexpected(freshness.error()));
+    if (!freshness) return std::unexpected(freshness.error());
     call.freshness = *freshness;
     Outcome<Json> outcome = operation.handler(call);
     // Clients take these as final, so they must not come from an outdated state. A new reference can give a right.
@@ -115,23 +136,25 @@ class RegistryService final : public services::Service {
       const auto caught_up = store_->catch_up();
       outcome = caught_up ? operation.handler(call) : std::unexpected(caught_up.error());
     }
-    return response_for(request, outcome, operation.reply);
+    return outcome;
   }
 
   void serve_on_loop(const Operation& operation, const http::ExchangePtr& exchange) {
     const Request& request = exchange->request();
     if (Json reply = store_->ready() ? operation.shortcut(call_for(request)) : Json(); !reply.is_null()) {
       exchange->respond(response_for(request, std::move(reply)));
-    } else if (!lookups_.submit([=, this] { exchange->respond(serve(operation, exchange->request())); })) {
-      exchange->respond(format_error(503, "Too many requests are waiting"));
+      return;
     }
+    auto job = [=, this] { exchange->respond(serve(operation, exchange->request())); };
+    if (const auto queued = lookups_.submit(std::move(job), request.usage->user()); !queued)
+      exchange->respond(format_error(queued.error().status, queued.error().message));
   }
 
   void add_server_routes() {
     http::Router& router = context_.router();
     const auto add_constant = [&](std::string_view method, std::string_view path, const Json& body) {
       router.add(method, path, [body](const Request& request) { return response_for(request, body); },
-                 {http::Run::loop});
+                 {.run = http::Run::loop, .audit = http::Audit::denials});
     };
     add_constant("GET", "/", Json::object());
     add_constant("POST", "/", Json::object());
@@ -151,7 +174,7 @@ class RegistryService final : public services::Service {
   }
 
   Outcome<Json> cluster_ids() const {
-    auto admin = kafka::Admin::open(context_.client_config());
+    auto admin = kafka::Admin::open(context_.client_config(), context_.runtime());
     const auto cluster = admin ? admin->describe_cluster() : std::unexpected(admin.error());
     if (!cluster) return refuse(Code::store, cluster.error().text);
     const Json clusters = Json::object({{"kafka-cluster", cluster->id}, {"schema-registry-cluster", cluster_name_}});
@@ -162,11 +185,11 @@ class RegistryService final : public services::Service {
   ApiOptions options_;
   std::string cluster_name_;
   std::unique_ptr<Store> store_;
-  http::ThreadPool lookups_{lookup_threads, lookup_queue};  // for what the event loop cannot answer at once
+  http::ThreadPool lookups_;  // for what the event loop cannot answer at once
 };
 
 Result<std::unique_ptr<services::Service>> create(services::Context& context) {
-  auto store = Store::open(read_store_options(context), context.log());
+  auto store = Store::open(read_store_options(context), context.runtime(), context.log());
   if (!store) return std::unexpected(store.error());
   return std::make_unique<RegistryService>(context, std::move(*store));
 }

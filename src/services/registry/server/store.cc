@@ -74,15 +74,16 @@ Store::~Store() {
   if (topic_) topic_->stop();
 }
 
-Result<std::unique_ptr<Store>> Store::open(StoreOptions options, const Logger& log) {
+Result<std::unique_ptr<Store>> Store::open(StoreOptions options, const kafka::Runtime& runtime, const Logger& log) {
   std::unique_ptr<Store> store(new Store(std::move(options), log));
   services::TopicLogOptions topic_options = store->options_.log;
+  topic_options.runtime = runtime;
   topic_options.timeout = store->options_.write_timeout / 3;
   topic_options.on_record = std::bind_front(&Store::apply, store.get());
   auto topic = services::TopicLog::open(std::move(topic_options), log);
   if (!topic) return failure(topic.error().text);
   store->topic_ = std::move(*topic);
-  store->catch_up_.emplace([topic = store->topic_.get()] { return topic->read_to_end(); });
+  store->catch_up_.emplace(runtime, [topic = store->topic_.get()] { return topic->read_to_end(); });
   return store;
 }
 

@@ -22,7 +22,7 @@
 namespace highwater::registry {
 
 struct StoreOptions {
-  services::TopicLogOptions log;  // on_record and timeout are set by the store
+  services::TopicLogOptions log;  // runtime, on_record and timeout are set by the store
   std::string transactional_id;
   kafka::Milliseconds write_timeout{45'000};
   Defaults defaults;
@@ -46,7 +46,7 @@ class Store {
   };
   using Decide = std::function<Outcome<Change>(const State&)>;
 
-  static Result<std::unique_ptr<Store>> open(StoreOptions options, const Logger& log);
+  static Result<std::unique_ptr<Store>> open(StoreOptions options, const kafka::Runtime& runtime, const Logger& log);
   ~Store();
   void start() { topic_->start(); }
   void stop() { topic_->stop(); }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "foundation/base/try.h"
 #include "services/registry/operations/deletion.h"
 #include "services/registry/operations/registration.h"
 #include "services/registry/server/call.h"
@@ -74,6 +75,7 @@ Outcome<Json> get_version(const Call& call) {
   const auto state = call.store.view();
   const auto entry = state->version(key->subject, key->version, call.show());
   if (!entry) return std::unexpected(entry.error());
+  HW_TRY(call.reserve_result((*entry)->second.schema->bytes()));
   auto object = describe_version(*state, key->subject, **entry, call.format());
   if (object && call.qualifies_references()) qualify_references(*object, context_of(key->subject));
   return object;
@@ -99,7 +101,9 @@ Outcome<Json> get_latest_with_metadata(const Call& call) {
     const auto has = [&](const std::string& key, const std::string& value) {
       return metadata["properties"][key] == value;
     };
-    if (std::ranges::equal(keys, values, has)) return describe_version(*state, *subject, *entry, call.format());
+    if (!std::ranges::equal(keys, values, has)) continue;
+    HW_TRY(call.reserve_result(entry->second.schema->bytes()));
+    return describe_version(*state, *subject, *entry, call.format());
   }
   return schema_not_found();
 }

@@ -10,6 +10,8 @@ namespace highwater::registry {
 
 enum class Code : int {
   bad_request = 400,
+  needs_too_much_memory = 413,
+  too_many_requests = 429,
   unavailable = 503,
   forbidden = 40301,
   subject_not_found = 40401,

@@ -19,6 +19,12 @@ std::optional<int> int32_of(const Json& value) {
   return static_cast<int>(*number);
 }
 
+// Confluent's registry also has FORWARD.
+bool is_known_mode(const Json& mode) {
+  constexpr std::string_view modes[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "FORWARD"};
+  return mode.is_null() || std::ranges::count(modes, mode.text()) > 0;
+}
+
 Json config_of(const Json& value) {
   Json config = Json::object();
   for (const auto& [key, setting] : value.members()) {
@@ -52,6 +58,7 @@ Result<void> State::apply(std::string_view key_text, std::optional<std::string_v
     note_spelling(scope_key(type, scope), key_text, *value);
     apply_config(scope, *value);
   } else if (type == "MODE") {
+    if (value_text && !is_known_mode((*value)["mode"])) return failure("its value has no known mode");
     note_spelling(scope_key(type, scope), key_text, *value);
     apply_mode(scope, (*value)["mode"]);
   } else if (type == "CONTEXT") {
@@ -66,6 +73,8 @@ Result<void> State::apply(std::string_view key_text, std::optional<std::string_v
   } else if (type == "NOOP" && SubjectName::parse(scope).name == max_id_subject) {
     Id& max_id = contexts_[std::string(context_of(scope))].max_id;
     max_id = std::max(max_id, int32_of((*value)["maxId"]).value_or(0));
+  } else if (type != "NOOP" && type != "CLEAR_SUBJECT") {
+    return failure("its keytype is unknown");
   }
   return {};
 }
@@ -88,8 +97,9 @@ Result<void> State::apply_schema(const VersionKey& key, const Json& value, std::
   const auto id = int32_of(value["id"]);
   if (!id) return failure("its value has no id");
   Context& context = contexts_[std::string(context_of(key.subject))];
-  context.max_id = std::max(context.max_id, *id);  // also if the rest is malformed: records may carry the id
   auto content = Schema::read(value);
+  // Records may carry the id even if the rest is malformed. But a stray record must not use up the ids.
+  if (content || *id <= INT32_MAX / 2) context.max_id = std::max(context.max_id, *id);
   if (!content) return failure(content.error().message);
   remove_version(key);
   SchemaPtr shared = schema(context_of(key.subject), *id);
