@@ -9,6 +9,7 @@
 namespace highwater::serde {
 
 namespace registry_code {
+inline constexpr int forbidden = 40301;
 inline constexpr int subject_not_found = 40401;
 inline constexpr int version_not_found = 40402;
 inline constexpr int schema_not_found = 40403;

@@ -1,4 +1,4 @@
-#include "services/sql/server/registry_access.h"
+#include "services/registry_access/registry_access.h"
 
 #include <fmt/core.h>
 
@@ -8,13 +8,13 @@
 #include <mutex>
 
 #include "foundation/base/check.h"
+#include "foundation/base/try.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/subject_index.h"
 #include "services/frame/cluster_user.h"
 #include "services/frame/subject_topic.h"
-#include "services/sql/formats/registry_denial.h"
 
-namespace highwater::sql {
+namespace highwater::services {
 
 // Remembers the subjects of schemas, so that a query or an insert with a known schema does not wait for the registry.
 class SchemaSubjects {
@@ -54,10 +54,15 @@ namespace {
 
 using serde::RegisteredSchema;
 using serde::SchemaText;
+using RegistryPtr = RegistryAccess::RegistryPtr;
+
+std::unexpected<serde::Error> registry_denial(std::string text) {
+  return serde::error_of(serde::Error::Kind::denied, std::move(text), serde::registry_code::forbidden);
+}
 
 class UserRegistry final : public serde::Registry {
  public:
-  UserRegistry(RegistryPtr inner, std::shared_ptr<SchemaSubjects> subjects, services::UserPtr user)
+  UserRegistry(RegistryPtr inner, std::shared_ptr<SchemaSubjects> subjects, UserPtr user)
       : inner_(std::move(inner)), subjects_(std::move(subjects)), user_(std::move(user)) {}
 
   serde::Result<RegisteredSchema> by_id(std::int32_t id, std::string_view subject) override {
@@ -106,6 +111,8 @@ class UserRegistry final : public serde::Registry {
     return inner_->remove_subject(subject);
   }
 
+  void cancel() override { inner_->cancel(); }
+
  private:
   using Subjects = serde::Result<std::vector<std::string>>;
 
@@ -116,17 +123,17 @@ class UserRegistry final : public serde::Registry {
 
   serde::Result<void> require_subject(api::AclOperation operation, std::string_view subject) const {
     HW_ASSIGN(const std::string target, subjects_->index().resolve_alias(subject));
-    const services::Permission permission{operation, api::AclResource::topic, services::topic_of_subject(target)};
+    const Permission permission{operation, api::AclResource::topic, topic_of_subject(target)};
     const Result<bool> allowed = user_->may(permission);
     if (!allowed) return serde::error_of(serde::Error::Kind::unreachable, allowed.error().text);
-    if (!*allowed) return registry_denial(services::denial_message(*user_, permission));
+    if (!*allowed) return registry_denial(denial_message(*user_, permission));
     return {};
   }
 
   Subjects readable(const std::vector<std::string>& all) const {
     std::vector<std::string> topics;
     topics.reserve(all.size());
-    for (const std::string& subject : all) topics.emplace_back(services::topic_of_subject(subject));
+    for (const std::string& subject : all) topics.emplace_back(topic_of_subject(subject));
     const auto allowed = user_->may_each(api::AclOperation::describe, api::AclResource::topic, topics);
     if (!allowed) return serde::error_of(serde::Error::Kind::unreachable, allowed.error().text);
     std::vector<std::string> kept;
@@ -149,7 +156,7 @@ class UserRegistry final : public serde::Registry {
 
   RegistryPtr inner_;
   std::shared_ptr<SchemaSubjects> subjects_;
-  services::UserPtr user_;
+  UserPtr user_;
 };
 
 }  // namespace
@@ -161,9 +168,9 @@ RegistryAccess::RegistryAccess(RegistryPtr registry) : registry_(std::move(regis
   subjects_ = std::make_shared<SchemaSubjects>(std::move(index));
 }
 
-RegistryPtr RegistryAccess::for_user(const services::UserPtr& user) const {
-  if (!registry_ || user->is_anonymous()) return registry_;
+RegistryAccess::RegistryPtr RegistryAccess::for_user(const UserPtr& user) const {
+  if (!registry_ || user->acts_as_service()) return registry_;
   return std::make_shared<UserRegistry>(registry_, subjects_, user);
 }
 
-}  // namespace highwater::sql
+}  // namespace highwater::services

@@ -1,0 +1,1 @@
+highwater_room(services/registry_access DEPS services/frame serde/registry)
