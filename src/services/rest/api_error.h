@@ -9,6 +9,7 @@
 
 #include "foundation/base/try.h"
 #include "foundation/json/json.h"
+#include "http/server/reservation.h"
 
 namespace highwater::rest {
 
@@ -60,6 +61,9 @@ inline std::unexpected<ApiError> refuse(Code code, std::string message) {
   return std::unexpected(ApiError{code, std::move(message)});
 }
 inline std::unexpected<ApiError> refuse(ApiError error) { return std::unexpected(std::move(error)); }
+inline std::unexpected<ApiError> refuse(const http::Rejection& rejection) {
+  return refuse(static_cast<Code>(rejection.status), rejection.message);
+}
 std::unexpected<ApiError> refuse(const kafka::Error& error);
 std::unexpected<ApiError> refuse(const serde::Error& error);
 

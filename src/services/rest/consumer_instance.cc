@@ -4,14 +4,22 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "foundation/crypto/base64.h"
+#include "http/server/json_body.h"
+#include "http/server/usage.h"
 #include "io/linux/clock.h"
 
 namespace highwater::rest {
 namespace {
 
-// How soon a waiting request notices that its client is gone.
-constexpr Duration poll_slice = Duration::from_ms(200);
+// The response grows by doubling, and base64 or escapes enlarge the bytes.
+constexpr std::size_t response_copies = 3;
+constexpr std::size_t record_envelope_bytes = 128;
+
+std::size_t payload_bytes(const kafka::Received& record) {
+  return record.key.value_or("").size() + record.value.value_or("").size();
+}
 
 Outcome<void> checked(const kafka::Result<void>& result) {
   if (!result) return refuse(result.error());
@@ -34,10 +42,10 @@ std::string_view schema_header(const kafka::Received& record, serde::RecordPart 
 }  // namespace
 
 ConsumerInstance::ConsumerInstance(kafka::Consumer consumer, const Options& options)
-    : embedding_(options.embedding), timeout_(options.timeout), consumer_(std::move(consumer)) {
-  if (const auto format = format_of(embedding_))
-    deserializer_.emplace(options.registry, serde::DeserializerOptions{.format = format});
-}
+    : embedding_(options.embedding),
+      timeout_(options.timeout),
+      prefetch_bytes_max_(options.prefetch_bytes),
+      consumer_(std::move(consumer)) {}
 
 Outcome<void> ConsumerInstance::check_mode(Mode next) const {
   if (mode_ == Mode::none || mode_ == next) return {};
@@ -92,46 +100,89 @@ std::vector<std::string> ConsumerInstance::subscription() {
   return topics;
 }
 
-Outcome<kafka::Records> ConsumerInstance::wait_for_records(Duration timeout, const http::Exchange& exchange) {
+Outcome<kafka::Records> ConsumerInstance::wait_for_records(Duration timeout, http::Exchange& exchange) {
+  const auto waiting = std::make_shared<std::weak_ptr<ConsumerInstance>>(weak_from_this());
+  exchange.on_close([while_waiting = std::weak_ptr(waiting)] {
+    if (const auto weak = while_waiting.lock())
+      if (const auto self = weak->lock()) self->consumer_.wakeup();
+  });
   const Instant deadline = io::read_monotonic() + timeout;
   for (;;) {
     const Duration left = std::max(deadline - io::read_monotonic(), Duration{});
-    auto records = consumer_.poll(kafka::Milliseconds(std::min(left, poll_slice).ms()));
+    auto records = consumer_.poll(kafka::Milliseconds(left.ms()));
     if (!records) return refuse(records.error());
-    if (!records->empty() || left <= poll_slice || is_closing_ || exchange.is_closed()) return std::move(*records);
+    if (!records->empty() || left.ms() == 0 || is_closing_ || exchange.is_closed()) return std::move(*records);
   }
 }
 
-Outcome<ConsumerInstance::Fetched> ConsumerInstance::fetch(Duration timeout, std::size_t max_bytes,
-                                                           const http::Exchange& exchange) {
+Outcome<ConsumerInstance::Fetched> ConsumerInstance::fetch(const Fetch& wanted, http::Exchange& exchange) {
   const std::lock_guard lock(mutex_);
   if (is_closing_) return refuse(Code::consumer_not_found, "Consumer instance not found.");
   if (mode_ == Mode::none)
     return refuse(Code::illegal_state, "Illegal state: The consumer has no subscription and no assignment.");
-  // Only one poll may return records: the next one would allow them to be committed.
-  const auto polled = wait_for_records(timeout, exchange);
-  if (!polled) return refuse(polled.error());
-  const std::span records(polled->begin(), polled->size());
+  if (std::exchange(registry_, wanted.registry) != wanted.registry)
+    deserializer_.emplace(registry_, serde::DeserializerOptions{.format = format_of(embedding_)});
+  prefetched_ = exchange.request().reservation();
+  const auto poll_and_encode = [&]() -> Outcome<Fetched> {
+    if (const auto reserved = prefetched_.resize(expected_prefetch_bytes()); !reserved) return refuse(reserved.error());
+    if (const kafka::Partitions paused = consumer_.paused(); !paused.empty()) HW_TRY(checked(consumer_.resume(paused)));
+    // Only one poll may return records: the next one would allow them to be committed.
+    HW_ASSIGN(const kafka::Records records, wait_for_records(wanted.timeout, exchange));
+    return encode(records, wanted.max_bytes, exchange);
+  };
+  Outcome<Fetched> fetched = poll_and_encode();
+  keep_or_drop_prefetched(exchange.request());
+  last_fetch_end_ = io::read_monotonic();
+  return fetched;
+}
+
+Outcome<ConsumerInstance::Fetched> ConsumerInstance::encode(const kafka::Records& records, std::size_t max_bytes,
+                                                            const http::Exchange& exchange) {
+  http::Reservation response = exchange.request().reservation(), scratch = exchange.request().reservation();
   Fetched fetched{"["};
   Outcome<void> appended;
   std::size_t bytes = 0;
   for (const kafka::Received& record : records) {
-    bytes += record.key.value_or("").size() + record.value.value_or("").size();
+    bytes += payload_bytes(record);
     if (fetched.records > 0 && bytes > max_bytes) break;
     const std::size_t size_before = fetched.json.size();
     if (fetched.records > 0) fetched.json += ',';
-    appended = append_record(record, fetched.json);
+    const auto reserved = response.resize(response_copies * (size_before + payload_bytes(record)));
+    appended = reserved ? append_record(record, fetched.json, scratch) : refuse(reserved.error());
     if (!appended) {
       fetched.json.resize(size_before);
       break;
     }
     ++fetched.records;
   }
+  if (fetched.records > 0) record_bytes_ = bytes / fetched.records + record_envelope_bytes;
   if (exchange.is_closed()) fetched = {"["};
-  rewind(records.subspan(fetched.records));
+  rewind(std::span(records.begin(), records.size()).subspan(fetched.records));
   if (!appended && fetched.records == 0) return refuse(appended.error());
   fetched.json += ']';
   return fetched;
+}
+
+std::size_t ConsumerInstance::expected_prefetch_bytes() const {
+  std::size_t records = 0;
+  for (const kafka::Partition& partition : consumer_.assignment()) {
+    const std::optional<std::int64_t> lag = consumer_.lag(partition);
+    if (!lag || (*lag > 0 && record_bytes_ == 0)) return prefetch_bytes_max_;
+    records += static_cast<std::size_t>(std::clamp<std::int64_t>(*lag, 0, INT32_MAX));
+  }
+  return std::min(std::min(records, prefetch_bytes_max_) * record_bytes_, prefetch_bytes_max_);
+}
+
+// An idle consumer must not hold memory that requests need.
+void ConsumerInstance::keep_or_drop_prefetched(const http::Request& request) {
+  if (request.usage->has_headroom() && prefetched_.resize(expected_prefetch_bytes())) return;
+  // These fail only for a partition that was lost or has no position, and so has no fetched records.
+  const kafka::Partitions assigned = consumer_.assignment();
+  static_cast<void>(consumer_.pause(assigned));
+  for (const kafka::Partition& partition : assigned)
+    if (consumer_.lag(partition).value_or(0) > 0)
+      if (const auto position = consumer_.position(partition)) static_cast<void>(consumer_.seek(partition, *position));
+  prefetched_ = {};
 }
 
 void ConsumerInstance::rewind(std::span<const kafka::Received> unsent) {
@@ -142,13 +193,14 @@ void ConsumerInstance::rewind(std::span<const kafka::Received> unsent) {
   for (const auto& [partition, offset] : first) static_cast<void>(consumer_.seek(partition, offset));
 }
 
-Outcome<void> ConsumerInstance::append_record(const kafka::Received& record, std::string& out) {
+Outcome<void> ConsumerInstance::append_record(const kafka::Received& record, std::string& out,
+                                              http::Reservation& scratch) {
   out += R"({"topic":)";
   append_json_string(out, record.topic);
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
     const std::string_view name = part == serde::RecordPart::key ? "key" : "value";
     out += fmt::format(R"(,"{}":)", name);
-    if (const auto appended = append_data(record, part, out); !appended)
+    if (const auto appended = append_data(record, part, out, scratch); !appended)
       return refuse(appended.error().at(fmt::format("Cannot read the {} of {}-{} at offset {} (seek past it to go on)",
                                                     name, record.topic, record.partition, record.offset)));
   }
@@ -156,7 +208,8 @@ Outcome<void> ConsumerInstance::append_record(const kafka::Received& record, std
   return {};
 }
 
-Outcome<void> ConsumerInstance::append_data(const kafka::Received& record, serde::RecordPart part, std::string& out) {
+Outcome<void> ConsumerInstance::append_data(const kafka::Received& record, serde::RecordPart part, std::string& out,
+                                            http::Reservation& scratch) {
   const bool is_key = part == serde::RecordPart::key;
   const std::optional<std::string_view>& bytes = is_key ? record.key : record.value;
   const std::string_view header = schema_header(record, part);
@@ -165,8 +218,9 @@ Outcome<void> ConsumerInstance::append_data(const kafka::Received& record, serde
   } else if (embedding_ == Embedding::binary) {
     out += '"' + crypto::encode_base64(*bytes) + '"';
   } else if (!deserializer_) {
-    const auto json = Json::parse(*bytes);
-    if (!json && !is_key) return refuse(Code::kafka_error, "not JSON: " + json.error().text);
+    const auto json = http::parse_json(*bytes, scratch);
+    if (!json && json.error().status != 400) return refuse(json.error());
+    if (!json && !is_key) return refuse(Code::kafka_error, "not JSON: " + json.error().message);
     (json ? *json : Json(*bytes)).dump_to(out);
   } else if (is_key && header.empty() && !serde::schema_id_of(*bytes)) {
     append_json_string(out, *bytes);  // text keys are common beside values with a schema

@@ -15,12 +15,17 @@
 
 namespace highwater::rest {
 
-class ConsumerInstance {
+class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
  public:
   struct Options {
     Embedding embedding = Embedding::binary;
-    Duration timeout;                           // of a request for records that names none
-    std::shared_ptr<serde::Registry> registry;  // if the embedding has a format
+    Duration timeout;                // of a request for records that names none
+    std::size_t prefetch_bytes = 0;  // what the consumer may hold of records that no poll has returned
+  };
+  struct Fetch {
+    Duration timeout;
+    std::size_t max_bytes = 0;                  // of keys and values; at least one record is returned
+    std::shared_ptr<serde::Registry> registry;  // with the caller's credentials, if the embedding has a format
   };
   struct Fetched {
     std::string json;  // an array
@@ -39,8 +44,9 @@ class ConsumerInstance {
   std::vector<std::string> subscription();
   kafka::Partitions assignment() const { return consumer_.assignment(); }
 
-  // Returns as soon as there are records: at least one, and beyond that at most `max_bytes` of keys and values.
-  Outcome<Fetched> fetch(Duration timeout, std::size_t max_bytes, const http::Exchange& exchange);
+  // Returns as soon as there are records. With little memory it returns fewer, or fails with 413, 429 or 503.
+  Outcome<Fetched> fetch(const Fetch& wanted, http::Exchange& exchange);
+  Instant last_fetch_end() const { return last_fetch_end_; }
   // Also to kafka::earliest or kafka::latest.
   Outcome<void> seek(const kafka::Offsets& offsets);
   // Of assigned partitions. One without a record at or after the time is missing.
@@ -54,17 +60,27 @@ class ConsumerInstance {
  private:
   enum class Mode : std::uint8_t { none, topics, pattern, assigned };
   Outcome<void> check_mode(Mode next) const;
-  Outcome<kafka::Records> wait_for_records(Duration timeout, const http::Exchange& exchange);
-  Outcome<void> append_record(const kafka::Received& record, std::string& out);
-  Outcome<void> append_data(const kafka::Received& record, serde::RecordPart part, std::string& out);
+  Outcome<kafka::Records> wait_for_records(Duration timeout, http::Exchange& exchange);
+  Outcome<Fetched> encode(const kafka::Records& records, std::size_t max_bytes, const http::Exchange& exchange);
+  std::size_t expected_prefetch_bytes() const;
+  void keep_or_drop_prefetched(const http::Request& request);
+  Outcome<void> append_record(const kafka::Received& record, std::string& out, http::Reservation& scratch);
+  Outcome<void> append_data(const kafka::Received& record, serde::RecordPart part, std::string& out,
+                            http::Reservation& scratch);
   void rewind(std::span<const kafka::Received> unsent);
 
   Embedding embedding_;
   Duration timeout_;
+  std::size_t prefetch_bytes_max_;
+  std::atomic<Instant> last_fetch_end_;
   std::atomic<bool> is_closing_ = false;
   std::mutex mutex_;
   kafka::Consumer consumer_;
-  std::optional<serde::Deserializer> deserializer_;
+  // Covers what the consumer fetches ahead. Without it, the partitions are paused between requests.
+  http::Reservation prefetched_;
+  std::size_t record_bytes_ = 0;  // the average of the last poll with records
+  std::shared_ptr<serde::Registry> registry_;
+  std::optional<serde::Deserializer> deserializer_;  // uses registry_
   Mode mode_ = Mode::none;
   std::vector<std::string> topics_;
 };

@@ -4,20 +4,25 @@
 
 #include <algorithm>
 #include <atomic>
+#include <latch>
 #include <random>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "auth/client/renewable_login.h"
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
+#include "foundation/base/whole_number.h"
 #include "io/linux/clock.h"
 #include "services/frame/cluster_user.h"
+#include "services/frame/credentials.h"
 
 namespace highwater::rest {
 namespace {
 
 constexpr std::size_t max_consumer_name_bytes = 255;
-constexpr std::size_t max_closing_threads = 32;
+constexpr std::size_t max_closing_tasks = 32;
+constexpr Duration login_check_interval = Duration::from_ms(500);  // most checks hit the cache of logins
 
 std::string random_suffix() {
   std::random_device random;
@@ -25,13 +30,34 @@ std::string random_suffix() {
 }
 
 // Side by side, because each waits for its coordinator.
-void close_consumers(const std::vector<ConsumerPtr>& consumers) {
+void close_consumers(const kafka::Runtime& runtime, const std::vector<ConsumerPtr>& consumers) {
   std::atomic<std::size_t> next = 0;
-  std::vector<std::jthread> threads;
-  while (threads.size() < std::min(consumers.size(), max_closing_threads))
-    threads.emplace_back([&] {
+  const std::size_t count = std::min(consumers.size(), max_closing_tasks);
+  std::latch closed(static_cast<std::ptrdiff_t>(count));
+  std::vector<kafka::Task> tasks(count);
+  for (kafka::Task& task : tasks) {
+    task = runtime.create_task([&] {
+      const kafka::BlockingScope blocking;
       for (std::size_t i = next++; i < consumers.size(); i = next++) consumers[i]->close();
+      closed.count_down();
+      return kafka::Task::until_woken;
     });
+    task.wake();
+  }
+  const kafka::BlockingScope blocking;
+  closed.wait();
+}
+
+Properties login_settings(const services::User& user) {
+  const kafka::Config config = user.client_config({});
+  return {config.begin(), config.end()};
+}
+
+std::string password_authorization(const http::Request& request) {
+  const std::string_view header = request.header("Authorization").value_or("");
+  const auto credentials = services::Credentials::parse(header);
+  return credentials && !credentials->is_token && !services::user_of(request)->is_anonymous() ? std::string(header)
+                                                                                              : "";
 }
 
 void apply_consumer_fields(Fields& fields, kafka::Config& config) {
@@ -46,7 +72,10 @@ void apply_consumer_fields(Fields& fields, kafka::Config& config) {
 }  // namespace
 
 ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& clients)
-    : clients_(clients), log_(context.log()), config_(context.read_client_config({"consumer."})) {
+    : context_(context),
+      clients_(clients),
+      config_(context.read_client_config({"consumer."})),
+      expiry_(context.runtime().create_task([this] { return close_expired(); })) {
   services::Settings& settings = context.settings();
   const std::string server_id = settings.text("id");
   name_prefix_ = "rest-consumer-" + (server_id.empty() ? "" : server_id + "-");
@@ -64,14 +93,25 @@ ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& cli
   config_.emplace("fetch.max.bytes", std::to_string(4 << 20));
   config_.emplace("default.api.timeout.ms", "15000");
   config_.emplace("client.id", "highwater-rest");
+  // One response that is being read, and the next.
+  prefetch_bytes_ = 2 * whole_number<std::size_t>(config_["fetch.max.bytes"]).value_or(0);
   kafka::Config sample = config_;
   sample["group.id"] = "sample";
   if (const auto valid = kafka::Consumer::open(sample, context.runtime()); !valid)
     settings.reject("consumer", valid.error().text);
 }
 
-Outcome<ConsumerPtr> ConsumerInstances::open(const http::Request& request, Fields& fields) {
-  kafka::Config config = services::user_of(request)->client_config(config_);
+Outcome<std::shared_ptr<serde::Registry>> ConsumerInstances::registry_for(const http::Request& request,
+                                                                          Embedding embedding) {
+  if (!format_of(embedding)) return nullptr;
+  HW_ASSIGN(const ClientPtr client, clients_.client_of(request));
+  HW_TRY(client->schemas().require_registry());
+  return client->schemas().registry();
+}
+
+Outcome<ConsumerInstances::Entry> ConsumerInstances::open(const http::Request& request, Fields& fields) {
+  const services::UserPtr user = services::user_of(request);
+  kafka::Config config = user->client_config(config_);
   config["group.id"] = request.parameter("group");
   apply_consumer_fields(fields, config);
   const auto embedding = parse_embedding(fields.text("format").value_or("binary"));
@@ -79,22 +119,28 @@ Outcome<ConsumerPtr> ConsumerInstances::open(const http::Request& request, Field
     fields.reject("format", "must be binary, json, avro, protobuf or jsonschema");
   const auto timeout_ms = fields.int32("consumer.request.timeout.ms");
   if (fields.error()) return refuse(fields.error()->at("Invalid consumer configuration"));
-  ConsumerInstance::Options options{embedding.value_or(Embedding::binary),
-                                    timeout_ms ? Duration::from_ms(*timeout_ms) : request_timeout_, nullptr};
-  if (format_of(options.embedding)) {
-    const auto client = clients_.client_of(request);
-    if (!client) return refuse(client.error());
-    if (const auto present = (*client)->schemas().require_registry(); !present) return refuse(present.error());
-    options.registry = (*client)->schemas().registry();
+  const ConsumerInstance::Options options{embedding.value_or(Embedding::binary),
+                                          timeout_ms ? Duration::from_ms(*timeout_ms) : request_timeout_,
+                                          prefetch_bytes_};
+  HW_TRY(registry_for(request, options.embedding));
+  Entry entry{.last_used = io::read_monotonic(),
+              .user_id = user->id(),
+              .password_authorization = password_authorization(request)};
+  if (!user->acts_as_service()) {
+    auto login = auth::RenewableLogin::create(login_settings(*user));
+    if (!login) return refuse(Code::kafka_error, login.error().text);
+    entry.login = std::move(*login);
+    config["sasl.jaas.config"] = entry.login->jaas_config();
   }
-  auto consumer = kafka::Consumer::open(config);
+  auto consumer = kafka::Consumer::open(config, context_.runtime());
   if (!consumer)
     return refuse(Code::invalid_consumer_config, "Invalid consumer configuration: " + consumer.error().text);
-  return std::make_shared<ConsumerInstance>(std::move(*consumer), options);
+  entry.consumer = std::make_shared<ConsumerInstance>(std::move(*consumer), options);
+  return entry;
 }
 
 Outcome<void> ConsumerInstances::check_limits(const services::User& user) const {
-  const auto is_own = [&](const auto& each) { return each.second.principal == user.principal(); };
+  const auto is_own = [&](const auto& each) { return each.first.owner == user.principal(); };
   if (!user.is_anonymous() &&
       std::cmp_greater_equal(std::ranges::count_if(instances_, is_own), max_instances_per_user_))
     return refuse(Code::too_many_requests, fmt::format("{} has {} consumers (highwater.rest.max.consumers.per.user).",
@@ -118,24 +164,32 @@ Outcome<std::string> ConsumerInstances::create(const http::Request& request, con
   const Result<bool> allowed = user->may(permission);
   if (!allowed) return refuse(Code::unavailable, allowed.error().text);
   if (!*allowed) return refuse(Code::unauthorized, services::denial_message(*user, permission));
-  const Key key{user->id(), group, name};
-  const auto consumer = open(request, fields);
-  if (!consumer) return refuse(consumer.error());
+  const Key key{user->principal(), group, name};
+  HW_ASSIGN(Entry entry, open(request, fields));
   const std::lock_guard lock(mutex_);
   if (instances_.contains(key))
     return refuse(Code::consumer_exists, fmt::format("Group '{}' already has a consumer '{}'.", group, name));
   if (const auto fits = check_limits(*user); !fits) return refuse(fits.error());
-  instances_.emplace(key, Entry{*consumer, io::read_monotonic(), user->principal()});
+  instances_.emplace(key, std::move(entry));
+  expiry_.wake();
   return name;
 }
 
 Outcome<ConsumerPtr> ConsumerInstances::find(const http::Request& request) {
+  const services::UserPtr user = services::user_of(request);
   const std::lock_guard lock(mutex_);
-  const auto found =
-      instances_.find({services::user_of(request)->id(), request.parameter("group"), request.parameter("instance")});
+  const auto found = instances_.find({user->principal(), request.parameter("group"), request.parameter("instance")});
   if (found == instances_.end()) return refuse(Code::consumer_not_found, "Consumer instance not found.");
-  found->second.last_used = io::read_monotonic();
-  return found->second.consumer;
+  Entry& entry = found->second;
+  entry.last_used = io::read_monotonic();
+  if (entry.user_id == user->id()) return entry.consumer;
+  if (entry.login)
+    if (const auto replaced = entry.login->replace(login_settings(*user)); !replaced)
+      return refuse(Code::kafka_error, replaced.error().text);
+  entry.user_id = user->id();
+  entry.password_authorization = password_authorization(request);
+  expiry_.wake();
+  return entry.consumer;
 }
 
 Outcome<void> ConsumerInstances::remove(const http::Request& request) {
@@ -149,32 +203,54 @@ Outcome<void> ConsumerInstances::remove(const http::Request& request) {
   return {};
 }
 
-void ConsumerInstances::close_expired() {
+std::set<std::string> ConsumerInstances::refused_passwords() {
+  std::set<std::string> passwords;
+  std::unique_lock lock(mutex_);
+  for (const auto& [key, entry] : instances_)
+    if (!entry.password_authorization.empty()) passwords.insert(entry.password_authorization);
+  lock.unlock();
+  std::erase_if(passwords, [this](const std::string& authorization) {
+    const auto user = context_.login(authorization);
+    return user || user.error().status >= 500;
+  });
+  return passwords;
+}
+
+kafka::Milliseconds ConsumerInstances::close_expired() {
+  const std::set<std::string> refused = refused_passwords();
   std::vector<ConsumerPtr> expired;
+  Instant next = Instant::never();
   std::unique_lock lock(mutex_);
   const Instant now = io::read_monotonic();
   for (auto each = instances_.begin(); each != instances_.end();) {
     Entry& entry = each->second;
     if (entry.consumer.use_count() > 1) entry.last_used = now;  // a request is running
-    if (now <= entry.last_used + idle_limit_) {
+    const Instant expiry = std::max(entry.last_used, entry.consumer->last_fetch_end()) + idle_limit_;
+    const bool is_refused = refused.contains(entry.password_authorization);
+    if (now < expiry && !is_refused) {
+      next = std::min({next, expiry, entry.password_authorization.empty() ? expiry : now + login_check_interval});
       ++each;
       continue;
     }
-    log_.info("Closing consumer {} of group {}: no request within consumer.instance.timeout.ms",
-              printable(each->first.name), printable(each->first.group));
+    context_.log().info(
+        "Closing consumer {} of group {}: {}", printable(each->first.name), printable(each->first.group),
+        is_refused ? "its user's password is no longer valid" : "no request within consumer.instance.timeout.ms");
     expired.push_back(std::move(entry.consumer));
     each = instances_.erase(each);
   }
   lock.unlock();
-  close_consumers(expired);
+  close_consumers(context_.runtime(), expired);
+  if (next == Instant::never()) return kafka::Task::until_woken;
+  return kafka::Milliseconds(std::max(next - io::read_monotonic(), Duration{}).ms() + 1);
 }
 
 void ConsumerInstances::close_all() {
+  expiry_.stop();
   std::vector<ConsumerPtr> all;
   std::unique_lock lock(mutex_);
   for (const auto& [key, entry] : std::exchange(instances_, {})) all.push_back(entry.consumer);
   lock.unlock();
-  close_consumers(all);
+  close_consumers(context_.runtime(), all);
 }
 
 void ConsumerInstances::write_metrics(metrics::TextWriter& out) {

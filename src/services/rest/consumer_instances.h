@@ -1,4 +1,5 @@
-// The consumers of API v2 by group and name. Each belongs to the user who created it. Thread-safe.
+// The consumers of API v2 by group and name. Each belongs to the principal who created it, and logs in with the
+// credentials of that user's latest request for it. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -6,9 +7,14 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "services/rest/consumer_instance.h"
+
+namespace highwater::auth {
+class RenewableLogin;
+}
 
 namespace highwater::rest {
 
@@ -23,11 +29,12 @@ class ConsumerInstances {
   Outcome<std::string> create(const http::Request& request, const Json& body);
   Outcome<ConsumerPtr> find(const http::Request& request);
   Outcome<void> remove(const http::Request& request);
+  // With the caller's credentials. Null if the embedding has no schemas.
+  Outcome<std::shared_ptr<serde::Registry>> registry_for(const http::Request& request, Embedding embedding);
 
   std::size_t max_response_bytes() const { return max_response_bytes_; }
   void count_records(std::size_t records) { consumed_records_ += records; }
-  // Both block until the consumers have left their groups.
-  void close_expired();
+  // Blocks until the consumers have left their groups.
   void close_all();
   void write_metrics(metrics::TextWriter& out);
 
@@ -42,23 +49,31 @@ class ConsumerInstances {
   struct Entry {
     ConsumerPtr consumer;
     Instant last_used;
-    std::string principal;  // the same for all tokens of a user
+    std::shared_ptr<auth::RenewableLogin> login;  // null if the consumer has the service's credentials
+    std::string user_id;                          // of the credentials in `login`
+    // Empty for a token: it expires, and the consumer then waits for the next one.
+    std::string password_authorization;
   };
   Outcome<void> check_limits(const services::User& user) const;  // needs the lock
-  Outcome<ConsumerPtr> open(const http::Request& request, Fields& fields);
+  Outcome<Entry> open(const http::Request& request, Fields& fields);
+  // Closes the idle consumers and those whose password is refused. Returns the time until the next check.
+  kafka::Milliseconds close_expired();
+  std::set<std::string> refused_passwords();
 
+  services::Context& context_;
   ClientPool& clients_;
-  Logger log_;
   kafka::Config config_;
   std::string name_prefix_;
   Duration request_timeout_;
   Duration idle_limit_;
+  std::size_t prefetch_bytes_;
   std::size_t max_response_bytes_;
   std::size_t max_instances_;
   std::size_t max_instances_per_user_;
   std::atomic<std::uint64_t> consumed_records_ = 0;
   std::mutex mutex_;
   std::map<Key, Entry> instances_;
+  kafka::Task expiry_;  // last: its step uses the other members
 };
 
 }  // namespace highwater::rest

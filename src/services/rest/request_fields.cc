@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "foundation/base/whole_number.h"
+#include "http/server/json_body.h"
 
 namespace highwater::rest {
 
@@ -15,6 +16,12 @@ Outcome<Json> parse_body(std::string_view body) {
   auto json = Json::parse(body);
   if (!json) return refuse(Code::bad_request, "The body is not JSON: " + json.error().text);
   return std::move(*json);
+}
+
+Outcome<Json> parse_body(const http::Request& request) {
+  if (const auto reserved = request.reserve(http::json_memory_bytes(request.body)); !reserved)
+    return refuse(reserved.error());
+  return parse_body(request.body);
 }
 
 Fields::Fields(const Json& object, std::initializer_list<std::string_view> known, Code code)

@@ -9,12 +9,15 @@
 #include <string>
 #include <string_view>
 
+#include "http/server/request.h"
 #include "services/rest/api_error.h"
 
 namespace highwater::rest {
 
 // Malformed JSON is a 400. An empty body is an empty object.
 Outcome<Json> parse_body(std::string_view body);
+// The same, and counts the memory of the result until the request ends.
+Outcome<Json> parse_body(const http::Request& request);
 
 class Fields {
  public:

@@ -1,13 +1,11 @@
 // The REST proxy as a service.
-#include <chrono>
-#include <condition_variable>
-#include <thread>
-
 #include "http/url.h"
 #include "services/rest/consumer_instances.h"
 
 namespace highwater::rest {
 namespace {
+
+constexpr kafka::Milliseconds idle_client_check{60'000};
 
 std::string read_advertised_url(services::Settings& settings) {
   const std::vector<std::string> urls = settings.list("advertised.listeners");
@@ -22,7 +20,11 @@ class RestService final : public services::Service {
   explicit RestService(services::Context& context)
       : clients_(context),
         consumers_(context, clients_),
-        routes_{context, context.router(), clients_, read_advertised_url(context.settings())} {
+        routes_{context, context.router(), clients_, read_advertised_url(context.settings())},
+        expiry_(context.runtime().create_task([this] {
+          clients_.close_idle();
+          return idle_client_check;
+        })) {
     add_event_routes(routes_);
     if (context.settings().flag("api.v2.enable").value_or(true)) {
       add_v2_produce_routes(routes_);
@@ -43,7 +45,7 @@ class RestService final : public services::Service {
   }
 
   Result<void> start() override {
-    expiry_ = std::jthread([this](const std::stop_token& stop) { expire_until(stop); });
+    expiry_.wake();
     return {};
   }
 
@@ -53,26 +55,16 @@ class RestService final : public services::Service {
   }
 
   void stop() override {
-    expiry_ = {};
+    expiry_.stop();
     clients_.cancel();
     consumers_.close_all();
   }
 
  private:
-  void expire_until(const std::stop_token& stop) {
-    std::mutex mutex;
-    std::condition_variable_any stopped;
-    std::unique_lock lock(mutex);
-    while (!stopped.wait_for(lock, stop, std::chrono::seconds(1), [&] { return stop.stop_requested(); })) {
-      consumers_.close_expired();
-      clients_.close_idle();
-    }
-  }
-
   ClientPool clients_;
   ConsumerInstances consumers_;
   Routes routes_;
-  std::jthread expiry_;
+  kafka::Task expiry_;
 };
 
 Properties dev_settings(const services::DevEnvironment& environment) {

@@ -169,13 +169,13 @@ constexpr std::array instance_routes{
 Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consumers, const http::Request& request) {
   const auto consumer = consumers.find(request);
   if (!consumer) return refuse(consumer.error());
-  const auto body = parse_body(request.body);
+  const auto body = parse_body(request);
   if (!body) return refuse(body.error());
   return route.handle(**consumer, *body);
 }
 
 Outcome<Json> create_instance(const Routes& routes, ConsumerInstances& consumers, const http::Request& request) {
-  const auto body = parse_body(request.body);
+  const auto body = parse_body(request);
   if (!body) return refuse(body.error());
   const auto name = consumers.create(request, *body);
   if (!name) return refuse(name.error());
@@ -191,7 +191,7 @@ Outcome<std::int64_t> query_number(const http::Request& request, std::string_vie
   return *number < 0 ? fallback : *number;
 }
 
-Outcome<http::Response> get_records(ConsumerInstances& consumers, const http::Exchange& exchange) {
+Outcome<http::Response> get_records(ConsumerInstances& consumers, http::Exchange& exchange) {
   const http::Request& request = exchange.request();
   const auto consumer = consumers.find(request);
   if (!consumer) return refuse(consumer.error());
@@ -202,9 +202,12 @@ Outcome<http::Response> get_records(ConsumerInstances& consumers, const http::Ex
   const auto timeout_ms = query_number(request, "timeout", (*consumer)->timeout().ms());
   const auto max_bytes = query_number(request, "max_bytes", INT64_MAX);
   if (!timeout_ms || !max_bytes) return refuse(timeout_ms ? max_bytes.error() : timeout_ms.error());
-  auto fetched =
-      (*consumer)->fetch(Duration::from_ms(std::min(*timeout_ms, max_fetch_timeout_ms)),
-                         std::min(static_cast<std::size_t>(*max_bytes), consumers.max_response_bytes()), exchange);
+  auto registry = consumers.registry_for(request, (*consumer)->embedding());
+  if (!registry) return refuse(registry.error());
+  auto fetched = (*consumer)->fetch(
+      {Duration::from_ms(std::min(*timeout_ms, max_fetch_timeout_ms)),
+       std::min(static_cast<std::size_t>(*max_bytes), consumers.max_response_bytes()), std::move(*registry)},
+      exchange);
   if (!fetched) return refuse(fetched.error());
   consumers.count_records(fetched->records);
   return http::Response{200, std::string(*type), std::move(fetched->json)};
@@ -226,12 +229,13 @@ void add_v2_consumer_routes(const Routes& routes, ConsumerInstances& consumers) 
       },
       waits);
   for (const InstanceRoute& route : instance_routes)
-    routes.router.add(
-        route.method, instance + "/" + route.path,
-        [&consumers, route](const http::Request& request) {
-          return to_response(call_instance(route, consumers, request), v2_media_type(request));
-        },
-        waits);
+    routes.router.add(route.method, instance + "/" + route.path,
+                      [&consumers, route](const http::Request& request) {
+                        return to_response(call_instance(route, consumers, request), v2_media_type(request));
+                      },
+                      // Commits follow the records.
+                      {.run = http::Run::thread,
+                       .audit = route.handle == post_offsets ? http::Audit::denials : http::Audit::changes});
   routes.router.add_async(
       "GET", instance + "/records",
       [&](const http::ExchangePtr& exchange) {
