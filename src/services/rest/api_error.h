@@ -66,6 +66,10 @@ inline std::unexpected<ApiError> refuse(const http::Rejection& rejection) {
 }
 std::unexpected<ApiError> refuse(const kafka::Error& error);
 std::unexpected<ApiError> refuse(const serde::Error& error);
+// For the result of a reservation.
+inline Outcome<void> reserved(const Result<void, http::Rejection>& result) {
+  return result ? Outcome<void>() : refuse(result.error());
+}
 
 template <class T>
 Outcome<T> checked(kafka::Result<T> result) {

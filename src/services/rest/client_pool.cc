@@ -8,6 +8,7 @@
 #include "io/linux/clock.h"
 #include "protocol/api/internal_topics.h"
 #include "serde/registry/http_registry.h"
+#include "services/registry_access/registry_access.h"
 
 namespace highwater::rest {
 namespace {
@@ -66,7 +67,7 @@ Outcome<ClientPtr> ClientPool::open(const http::Request& request, const services
     if (!has_own_login && !user.is_anonymous()) http.authorization = request.header("Authorization").value_or("");
     auto registry = serde::open_http_registry(registry_urls_, std::move(http));
     if (!registry) return refuse(registry.error());
-    options.registry = std::move(*registry);
+    options.registry = services::RegistryAccess(std::move(*registry)).for_user(services::user_of(request));
   }
   return UserClient::open(options, runtime_, counters_);
 }

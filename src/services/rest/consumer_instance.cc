@@ -124,7 +124,7 @@ Outcome<ConsumerInstance::Fetched> ConsumerInstance::fetch(const Fetch& wanted, 
     deserializer_.emplace(registry_, serde::DeserializerOptions{.format = format_of(embedding_)});
   prefetched_ = exchange.request().reservation();
   const auto poll_and_encode = [&]() -> Outcome<Fetched> {
-    if (const auto reserved = prefetched_.resize(expected_prefetch_bytes()); !reserved) return refuse(reserved.error());
+    HW_TRY(reserved(prefetched_.resize(expected_prefetch_bytes())));
     if (const kafka::Partitions paused = consumer_.paused(); !paused.empty()) HW_TRY(checked(consumer_.resume(paused)));
     // Only one poll may return records: the next one would allow them to be committed.
     HW_ASSIGN(const kafka::Records records, wait_for_records(wanted.timeout, exchange));
@@ -147,8 +147,8 @@ Outcome<ConsumerInstance::Fetched> ConsumerInstance::encode(const kafka::Records
     if (fetched.records > 0 && bytes > max_bytes) break;
     const std::size_t size_before = fetched.json.size();
     if (fetched.records > 0) fetched.json += ',';
-    const auto reserved = response.resize(response_copies * (size_before + payload_bytes(record)));
-    appended = reserved ? append_record(record, fetched.json, scratch) : refuse(reserved.error());
+    appended = reserved(response.resize(response_copies * (size_before + payload_bytes(record))));
+    if (appended) appended = append_record(record, fetched.json, scratch);
     if (!appended) {
       fetched.json.resize(size_before);
       break;

@@ -1,7 +1,9 @@
 // POST /events/{topic}: plain JSON or JSON Lines, encoded by the topic's schema if it has one.
 #include <fmt/core.h>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
+#include "http/server/json_body.h"
 #include "io/linux/clock.h"
 #include "services/rest/routes.h"
 #include "services/rest/splitter/json_splitter.h"
@@ -71,9 +73,12 @@ Outcome<EventOptions> read_event_options(const http::Request& request) {
   return options;
 }
 
-Outcome<std::vector<Event>> split_events(std::string_view body) {
+Outcome<std::vector<Event>> split_events(const http::Request& request) {
+  const std::string_view body = request.body;
   if (body.starts_with("\xFF\xFE") || body.starts_with("\xFE\xFF"))
     return refuse(Code::bad_request, "The body is UTF-16: send it as UTF-8.");
+  // The splitter's copy and the events. An event has at least two bytes, with its separator.
+  HW_TRY(reserved(request.reserve(2 * body.size() + 2 * sizeof(Event) * std::min(body.size() / 2, max_events))));
   JsonSplitter splitter;
   splitter.add(body);
   splitter.end();
@@ -81,10 +86,12 @@ Outcome<std::vector<Event>> split_events(std::string_view body) {
   for (auto item = splitter.next(); item && events.size() <= max_events; item = splitter.next())
     events.push_back({std::string(item->text), item->line});
   if (events.size() == 1 && events[0].text.starts_with('[')) {
-    const Outcome<Json> array = parse_body(events[0].text);
+    http::Reservation memory = request.reservation();
+    const Outcome<Json> array = parse_part(events[0].text, memory);
     if (!array) return refuse(array.error());
     events.clear();
-    for (const Json& element : array->items()) events.push_back({element.dump()});
+    for (const Json& element : array->items())
+      if (events.size() <= max_events) events.push_back({element.dump()});
   }
   if (events.empty()) return refuse(Code::bad_request, "The body has no event: send JSON or JSON Lines.");
   if (events.size() > max_events)
@@ -126,9 +133,11 @@ Outcome<std::string> encode_event_key(const Json& event, const EventOptions& opt
   return encoded;
 }
 
-Outcome<Message> encode_event(const Event& event, const EventOptions& options, const EventSchemas& schemas) {
-  const auto json = Json::parse(event.text);
-  if (!json) return refuse(Code::bad_request, "not JSON: " + json.error().text);
+Outcome<Message> encode_event(const Event& event, const EventOptions& options, const EventSchemas& schemas,
+                              http::Reservation& scratch) {
+  const auto json = http::parse_json(event.text, scratch);
+  if (!json && json.error().status != 400) return refuse(json.error());
+  if (!json) return refuse(Code::bad_request, "not JSON: " + json.error().message);
   Message record = options.prototype;
   if (options.key || options.key_field) {
     auto key = encode_event_key(*json, options, schemas);
@@ -142,23 +151,25 @@ Outcome<Message> encode_event(const Event& event, const EventOptions& options, c
   return record;
 }
 
-Outcome<EncodedEvents> encode_events(const std::vector<Event>& events, const EventOptions& options,
-                                     SchemaCache& cache) {
+Outcome<EncodedEvents> encode_events(const http::Request& request, const std::vector<Event>& events,
+                                     const EventOptions& options, SchemaCache& cache) {
   const auto schemas = find_event_schemas(cache, options);
   if (!schemas) return refuse(schemas.error());
   if (!options.message.empty() && !(schemas->value && schemas->value->schema->format() == serde::Format::protobuf))
     return refuse(Code::bad_request, "message needs a topic with a Protobuf schema.");
   EncodedEvents encoded{.schema_id = schemas->value ? Json(schemas->value->id) : Json()};
   encoded.records.reserve(events.size());
+  http::Reservation scratch = request.reservation();
   std::size_t bytes = 0;
   for (const Event& event : events) {
-    auto record = encode_event(event, options, *schemas);
+    auto record = encode_event(event, options, *schemas, scratch);
     const std::size_t number = encoded.records.size() + 1;
     if (!record)
       return refuse(record.error().at(event.line == 0 ? fmt::format("event {}", number)
                                                       : fmt::format("event {}, line {}", number, event.line)));
     bytes += record->memory_bytes();
     if (bytes > max_encoded_bytes) return refuse(Code::too_large, "The encoded events exceed 256 MiB.");
+    HW_TRY(reserved(request.reserve(record->request_bytes())));
     encoded.records.push_back(std::move(*record));
   }
   return encoded;
@@ -185,15 +196,15 @@ Outcome<void> post_events(ClientPool& clients, const http::ExchangePtr& exchange
   if (!options) return refuse(options.error());
   const auto client = clients.writer_of(request, topic);
   if (!client) return refuse(client.error());
-  const auto events = split_events(request.body);
+  const auto events = split_events(request);
   if (!events) return refuse(events.error());
   SchemaCache& cache = (*client)->schemas();
-  auto encoded = encode_events(*events, *options, cache);
+  auto encoded = encode_events(request, *events, *options, cache);
   if (!encoded && encoded.error().code == Code::record_mismatch) {
     // The sender may have just registered a new version.
     cache.expire_latest(topic + "-value");
     cache.expire_latest(topic + "-key");
-    encoded = encode_events(*events, *options, cache);
+    encoded = encode_events(request, *events, *options, cache);
   }
   if (!encoded) return refuse(encoded.error());
   (*client)->produce(std::move(encoded->records), kafka::BadRecord::fails_all,
@@ -206,9 +217,12 @@ Outcome<void> post_events(ClientPool& clients, const http::ExchangePtr& exchange
 }  // namespace
 
 void add_event_routes(const Routes& routes) {
-  routes.router.add_async("POST", "/events/{topic}", [&routes](const http::ExchangePtr& exchange) {
-    if (const auto sent = post_events(routes.clients, exchange); !sent) exchange->respond(error_response(sent.error()));
-  });
+  routes.router.add_async("POST", "/events/{topic}",
+                          [&routes](const http::ExchangePtr& exchange) {
+                            if (const auto sent = post_events(routes.clients, exchange); !sent)
+                              exchange->respond(error_response(sent.error()));
+                          },
+                          {.audit = http::Audit::denials});
 }
 
 }  // namespace highwater::rest

@@ -11,17 +11,22 @@
 
 namespace highwater::rest {
 
-Outcome<Json> parse_body(std::string_view body) {
-  if (body.empty()) return Json::object();
-  auto json = Json::parse(body);
-  if (!json) return refuse(Code::bad_request, "The body is not JSON: " + json.error().text);
-  return std::move(*json);
+namespace {
+
+Outcome<Json> document_of(Result<Json, http::Rejection> parsed) {
+  if (parsed) return std::move(*parsed);
+  if (parsed.error().status != 400) return refuse(parsed.error());
+  return refuse(Code::bad_request, "The body is not JSON: " + parsed.error().message);
 }
 
+}  // namespace
+
 Outcome<Json> parse_body(const http::Request& request) {
-  if (const auto reserved = request.reserve(http::json_memory_bytes(request.body)); !reserved)
-    return refuse(reserved.error());
-  return parse_body(request.body);
+  return request.body.empty() ? Json::object() : document_of(http::parse_json_body(request));
+}
+
+Outcome<Json> parse_part(std::string_view text, http::Reservation& memory) {
+  return document_of(http::parse_json(text, memory));
 }
 
 Fields::Fields(const Json& object, std::initializer_list<std::string_view> known, Code code)

@@ -15,9 +15,9 @@
 namespace highwater::rest {
 
 // Malformed JSON is a 400. An empty body is an empty object.
-Outcome<Json> parse_body(std::string_view body);
-// The same, and counts the memory of the result until the request ends.
 Outcome<Json> parse_body(const http::Request& request);
+// One of several documents of a body. Resizes `memory` for it.
+Outcome<Json> parse_part(std::string_view text, http::Reservation& memory);
 
 class Fields {
  public:

@@ -33,6 +33,8 @@ struct Message {
   std::size_t payload_bytes() const { return (key ? key->size() : 0) + (value ? value->size() : 0); }
   // With the headers and an estimate of the framing.
   std::size_t memory_bytes() const;
+  // What a request reserves for it: the message, its copy in a batch, its result and its entry in the response.
+  std::size_t request_bytes() const { return 1200 + topic.size() + 2 * memory_bytes() + 128 * headers.size(); }
 };
 
 using Stored = kafka::Delivered;

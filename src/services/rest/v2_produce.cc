@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "io/linux/clock.h"
 #include "services/rest/routes.h"
 
@@ -25,8 +26,8 @@ Outcome<Embedding> request_embedding(const http::Request& request) {
 // The keys or the values of a request.
 class Column {
  public:
-  Column(std::string name, Embedding embedding, std::span<const Json> records)
-      : name_(std::move(name)), embedding_(embedding), records_(records) {}
+  Column(const http::Request& request, std::string name, Embedding embedding, std::span<const Json> records)
+      : request_(request), name_(std::move(name)), embedding_(embedding), records_(records) {}
 
   // A schema that is given as text is registered only if all records match it, and `before_registering` succeeds.
   Outcome<void> select_schema(Fields& body, const std::string& topic, SchemaCache& cache,
@@ -72,11 +73,14 @@ class Column {
     for (std::size_t i = 0; i < records_.size(); ++i) {
       auto bytes = encode_data(records_[i][name_], embedding_, schema);
       if (!bytes) return refuse(bytes.error().at(fmt::format("records[{}].{}", i, name_)));
-      if (!messages.empty()) (name_ == "key" ? messages[i].key : messages[i].value) = std::move(*bytes);
+      if (messages.empty()) continue;
+      if (*bytes) HW_TRY(reserved(request_.reserve(2 * (*bytes)->size())));
+      (name_ == "key" ? messages[i].key : messages[i].value) = std::move(*bytes);
     }
     return {};
   }
 
+  const http::Request& request_;
   std::string name_;
   Embedding embedding_;
   std::span<const Json> records_;
@@ -91,7 +95,9 @@ Outcome<std::vector<Message>> address_records(const http::Request& request, std:
   const Outcome<std::int32_t> partition =
       request.parameter("partition").empty() ? any_partition : partition_parameter(request);
   if (!partition) return refuse(partition.error());
-  std::vector<Message> messages(records.size(), {request.parameter("topic"), *partition, io::read_wall().ms});
+  const Message prototype{request.parameter("topic"), *partition, io::read_wall().ms};
+  HW_TRY(reserved(request.reserve(records.size() * prototype.request_bytes())));
+  std::vector<Message> messages(records.size(), prototype);
   for (std::size_t i = 0; i < records.size(); ++i) {
     Fields record(records[i], {"key", "value", "partition"});
     if (const auto own = record.int32("partition"); own) messages[i].partition = *own;
@@ -137,15 +143,15 @@ Outcome<void> post_records(ClientPool& clients, const http::ExchangePtr& exchang
   if (!embedding) return refuse(embedding.error());
   const auto client = clients.writer_of(request, topic);
   if (!client) return refuse(client.error());
-  const auto json = parse_body(request.body);
+  const auto json = parse_body(request);
   if (!json) return refuse(json.error());
   Fields body(*json, {"records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"});
   const std::span<const Json> records = body.array("records");
   if (body.error()) return refuse(*body.error());
   auto messages = address_records(request, records);
   if (!messages) return refuse(messages.error());
-  Column keys("key", *embedding, records);
-  Column values("value", *embedding, records);
+  Column keys(request, "key", *embedding, records);
+  Column values(request, "value", *embedding, records);
   const auto prepare_values = [&] {
     const Outcome<void> selected = values.select_schema(body, topic, (*client)->schemas(), {});
     return selected ? values.encode(*messages) : selected;
@@ -166,10 +172,12 @@ Outcome<void> post_records(ClientPool& clients, const http::ExchangePtr& exchang
 
 void add_v2_produce_routes(const Routes& routes) {
   for (const char* pattern : {"/topics/{topic}", "/topics/{topic}/partitions/{partition}"})
-    routes.router.add_async("POST", pattern, [&routes](const http::ExchangePtr& exchange) {
-      if (const auto sent = post_records(routes.clients, exchange); !sent)
-        exchange->respond(error_response(sent.error(), v2_media_type(exchange->request())));
-    });
+    routes.router.add_async("POST", pattern,
+                            [&routes](const http::ExchangePtr& exchange) {
+                              if (const auto sent = post_records(routes.clients, exchange); !sent)
+                                exchange->respond(error_response(sent.error(), v2_media_type(exchange->request())));
+                            },
+                            {.audit = http::Audit::denials});
 }
 
 }  // namespace highwater::rest

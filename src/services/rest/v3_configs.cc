@@ -94,7 +94,7 @@ Outcome<Json> change_configs(const AdminRequest& request, const ConfigChanges& l
 }
 
 Outcome<Json> put_config(const AdminRequest& request) {
-  const auto body = parse_body(request.http.body);
+  const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
   Fields fields(*body, {"value"});
   fields.require({"value"});
@@ -107,7 +107,7 @@ Outcome<Json> delete_config(const AdminRequest& request) {
 }
 
 Outcome<Json> alter_configs(const AdminRequest& request) {
-  const auto body = parse_body(request.http.body);
+  const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
   Fields fields(*body, {"data", "validate_only"});
   const bool only_validates = fields.flag("validate_only").value_or(false);

@@ -6,6 +6,7 @@
 #include <future>
 #include <set>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "services/rest/routes.h"
 #include "services/rest/splitter/json_splitter.h"
@@ -19,32 +20,45 @@ constexpr std::size_t max_record_text_bytes = 16 << 20;
 constexpr std::size_t small_body_bytes = 256 << 10;
 constexpr std::size_t max_batch_entries = 200'000;
 constexpr std::size_t max_entry_id_bytes = 80;
+// A record's entry in the response, which is held as a document twice.
+constexpr std::size_t entry_memory_bytes = 32 * sizeof(Json::Member);
 constexpr Duration stream_idle_limit = Duration::from_seconds(600);
 constexpr Duration body_idle_limit = Duration::from_seconds(10);
 
 // The records that are complete so far.
 struct RecordBatch {
-  std::vector<Message> messages;  // of those without an error
+  std::shared_ptr<http::Reservation> memory;  // to be kept until the producer is done
+  std::vector<Message> messages;              // of those without an error
   std::vector<Outcome<Json>> entries;
-  bool is_malformed = false;  // the start of the next record is unknown
+  bool is_cut_short = false;  // the start of the next record is unknown, or there is no memory for it
 
-  void add(Outcome<V3Record> record) {
+  explicit RecordBatch(const http::Request& request)
+      : memory(std::make_shared<http::Reservation>(request.reservation())) {}
+
+  // Fails if there is no memory for the record.
+  Outcome<void> add(Outcome<V3Record> record) {
+    HW_TRY(reserved(memory->grow(entry_memory_bytes + (record ? record->message.request_bytes() : 0))));
     if (record) messages.push_back(std::move(record->message));
     entries.push_back(record ? Outcome<Json>(std::move(record->details)) : refuse(record.error()));
+    return {};
+  }
+  void cut_short(ApiError error) {
+    entries.emplace_back(refuse(std::move(error)));
+    is_cut_short = true;
   }
 };
 
 RecordBatch read_batch(JsonSplitter& splitter, const http::Request& request, SchemaCache& schemas) {
-  RecordBatch batch;
-  for (auto item = splitter.next(); item && !batch.is_malformed; item = splitter.next()) {
-    const auto json = parse_body(item->text);
-    batch.is_malformed = !json;
-    batch.add(json ? read_v3_record(*json, request.parameter("topic"), schemas) : refuse(json.error()));
+  RecordBatch batch(request);
+  http::Reservation scratch = request.reservation();
+  for (auto item = splitter.next(); item && !batch.is_cut_short; item = splitter.next()) {
+    const auto json = parse_part(item->text, scratch);
+    const auto added =
+        json ? batch.add(read_v3_record(*json, request.parameter("topic"), schemas)) : refuse(json.error());
+    if (!added) batch.cut_short(added.error());
   }
-  if (!batch.is_malformed && splitter.buffered() > max_record_text_bytes) {
-    batch.entries.emplace_back(refuse(Code::too_large, "A record may have at most 16 MiB of JSON."));
-    batch.is_malformed = true;
-  }
+  if (!batch.is_cut_short && splitter.buffered() > max_record_text_bytes)
+    batch.cut_short({Code::too_large, "A record may have at most 16 MiB of JSON."});
   return batch;
 }
 
@@ -84,24 +98,25 @@ void answer_whole_body(const http::ExchangePtr& exchange, UserClient& client) {
   http::ReadStatus status = http::ReadStatus::data;
   while (status == http::ReadStatus::data) status = exchange->read(body, body_idle_limit);
   if (status != http::ReadStatus::end) return exchange->respond(http::json_error(408, "The body is incomplete."));
+  if (const auto fits = reserved(exchange->request().reserve(2 * body.size())); !fits)
+    return exchange->respond(error_response(fits.error()));
   JsonSplitter splitter;
   splitter.add(body);
   splitter.end();
   RecordBatch batch = read_batch(splitter, exchange->request(), client.schemas());
   if (batch.entries.empty()) return exchange->respond(error_response({Code::bad_request, "The body has no record."}));
   client.produce(std::move(batch.messages), kafka::BadRecord::fails_alone,
-                 [exchange, entries = std::move(batch.entries)](const Deliveries& deliveries) {
+                 [exchange, memory = batch.memory, entries = std::move(batch.entries)](const Deliveries& deliveries) {
                    exchange->respond(batch_response(entries, deliveries, exchange->request()));
                  });
 }
 
 // Returns nothing if the exchange closes first.
-std::optional<Deliveries> produce_and_wait(std::vector<Message> messages, UserClient& client,
-                                           const http::Exchange& exchange) {
+std::optional<Deliveries> produce_and_wait(RecordBatch& batch, UserClient& client, const http::Exchange& exchange) {
   const auto promise = std::make_shared<std::promise<Deliveries>>();
   std::future<Deliveries> future = promise->get_future();
-  client.produce(std::move(messages), kafka::BadRecord::fails_alone,
-                 [promise](const Deliveries& deliveries) { promise->set_value(deliveries); });
+  client.produce(std::move(batch.messages), kafka::BadRecord::fails_alone,
+                 [promise, memory = batch.memory](const Deliveries& deliveries) { promise->set_value(deliveries); });
   while (future.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
     if (exchange.is_closed()) return std::nullopt;
   return future.get();
@@ -111,6 +126,7 @@ std::optional<Deliveries> produce_and_wait(std::vector<Message> messages, UserCl
 void answer_stream(const http::ExchangePtr& exchange, UserClient& client) {
   exchange->begin({200, std::string(plain_json)});
   JsonSplitter splitter;
+  http::Reservation buffer = exchange->request().reservation();  // the splitter keeps its largest one
   for (bool is_last = false; !is_last;) {
     std::string bytes;
     const http::ReadStatus status = exchange->read(bytes, stream_idle_limit);
@@ -118,9 +134,12 @@ void answer_stream(const http::ExchangePtr& exchange, UserClient& client) {
     splitter.add(bytes);
     if (status == http::ReadStatus::end) splitter.end();
     RecordBatch batch = read_batch(splitter, exchange->request(), client.schemas());
-    is_last = status == http::ReadStatus::end || batch.is_malformed;
+    if (const auto fits = reserved(buffer.resize(std::max(buffer.bytes(), 2 * (splitter.buffered() + bytes.size()))));
+        !fits && !batch.is_cut_short && status != http::ReadStatus::end)
+      batch.cut_short(fits.error());
+    is_last = status == http::ReadStatus::end || batch.is_cut_short;
     if (batch.entries.empty()) continue;
-    const auto deliveries = produce_and_wait(std::move(batch.messages), client, *exchange);
+    const auto deliveries = produce_and_wait(batch, client, *exchange);
     // Without wait_writable(): many clients read only after they have sent the whole body.
     if (!deliveries || !exchange->write(batch_response(batch.entries, *deliveries, exchange->request()).body)) return;
   }
@@ -168,23 +187,23 @@ Outcome<void> post_v3_batch(ClientPool& clients, const http::ExchangePtr& exchan
   const std::string& topic = exchange->request().parameter("topic");
   const auto client = clients.writer_of(exchange->request(), topic);
   if (!client) return refuse(client.error());
-  const auto body = parse_body(exchange->request().body);
+  const auto body = parse_body(exchange->request());
   if (!body) return refuse(body.error());
   Fields fields(*body, {"entries"}, Code::bad_request);
   const std::span<const Json> entries = fields.array("entries");
   if (fields.error()) return refuse(*fields.error());
   auto ids = read_entry_ids(entries);
   if (!ids) return refuse(ids.error());
-  RecordBatch batch;
+  RecordBatch batch(exchange->request());
   for (Json record : entries) {
     record.erase("id");
-    batch.add(read_v3_record(record, topic, (*client)->schemas()));
+    HW_TRY(batch.add(read_v3_record(record, topic, (*client)->schemas())));
   }
-  (*client)->produce(
-      std::move(batch.messages), kafka::BadRecord::fails_alone,
-      [exchange, ids = std::move(*ids), pending = std::move(batch.entries)](const Deliveries& deliveries) {
-        exchange->respond(multi_status(ids, complete_entries(pending, deliveries, exchange->request())));
-      });
+  (*client)->produce(std::move(batch.messages), kafka::BadRecord::fails_alone,
+                     [exchange, memory = batch.memory, ids = std::move(*ids),
+                      pending = std::move(batch.entries)](const Deliveries& deliveries) {
+                       exchange->respond(multi_status(ids, complete_entries(pending, deliveries, exchange->request())));
+                     });
   return {};
 }
 
@@ -195,10 +214,11 @@ void add_v3_produce_routes(const Routes& routes) {
                           [&routes](const http::ExchangePtr& exchange) {
                             if (const auto sent = post_v3_batch(routes.clients, exchange); !sent)
                               exchange->respond(error_response(sent.error()));
-                          });
+                          },
+                          {.audit = http::Audit::denials});
   routes.router.add_async("POST", "/v3/clusters/{cluster}/topics/{topic}/records",
                           [&routes](const http::ExchangePtr& exchange) { post_v3_records(routes.clients, exchange); },
-                          {http::Run::thread, http::Body::streamed});
+                          {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
 }
 
 }  // namespace highwater::rest

@@ -89,7 +89,7 @@ Outcome<kafka::NewTopic> read_new_topic(const Json& body) {
 }
 
 Outcome<Json> create_topic(const AdminRequest& request) {
-  const auto body = parse_body(request.http.body);
+  const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
   const auto topic = read_new_topic(*body);
   if (!topic) return refuse(topic.error());
@@ -107,7 +107,7 @@ Outcome<Json> create_topic(const AdminRequest& request) {
 
 http::Response post_topic(const Routes& routes, const http::Request& request) {
   const Outcome<Json> topic = call_v3(routes, request, create_topic);
-  const Json body = parse_body(request.body).value_or(Json());
+  const Json body = parse_body(request).value_or(Json());
   // The path does not name the topic.
   using Audited = services::AuditEvent::Outcome;
   routes.context.audit(
@@ -122,7 +122,7 @@ http::Response post_topic(const Routes& routes, const http::Request& request) {
 }
 
 Outcome<Json> add_partitions(const AdminRequest& request) {
-  const auto body = parse_body(request.http.body);
+  const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
   Fields fields(*body, {"partitions_count"});
   fields.require({"partitions_count"});

@@ -96,7 +96,7 @@ class RegistryService final : public services::Service {
     store_->start();
     return {};
   }
-  Result<void> ready() override { return store_->ready(); }
+  Result<void> ready() override { return store_->health(); }
   void write_metrics(metrics::TextWriter& out) override { store_->write_metrics(out); }
   void stop() override { store_->stop(); }
 

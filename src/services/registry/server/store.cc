@@ -87,6 +87,11 @@ Result<std::unique_ptr<Store>> Store::open(StoreOptions options, const kafka::Ru
   return store;
 }
 
+Result<void> Store::health() const {
+  if (const auto healthy = topic_->health(); !healthy) return failure(healthy.error().text);
+  return {};
+}
+
 Result<void> Store::ready() const {
   if (const auto loaded = topic_->ready(); !loaded) return failure(loaded.error().text);
   return {};

@@ -51,6 +51,8 @@ class Store {
   void start() { topic_->start(); }
   void stop() { topic_->stop(); }
   Result<void> ready() const;
+  // Also fails while the topic is deleted or may not be read.
+  Result<void> health() const;
 
   View view() const { return View(*this); }
   // Waits briefly, and not at all while the cluster is down. Fails only if the topic is not loaded yet.
