@@ -1,4 +1,4 @@
-// A thread with a bounded queue that serves one core's loop: the file thread, the worker, the name resolver. The thread
+// A thread with a bounded queue that serves one core's loop: the file thread, the worker. The thread
 // starts with the first job. Where the system allows no further one (ulimit -u, pids of a container), the loop does the
 // job itself: slower, but done; the next job asks again. Only the loop submits.
 #pragma once

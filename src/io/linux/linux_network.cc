@@ -81,11 +81,7 @@ Task<void> end_head_start(Future<Done> delay, Race& race) {
 }  // namespace
 
 LinuxNetwork::LinuxNetwork(Reactor& reactor, Poller& poller, Inbox& inbox, PortSharing sharing)
-    : reactor_(&reactor),
-      poller_(&poller),
-      sharing_(sharing),
-      resolver_(inbox, "hw-resolver", lookup_limit),
-      dialling_(reactor.ready()) {}
+    : reactor_(&reactor), poller_(&poller), inbox_(&inbox), sharing_(sharing), dialling_(reactor.ready()) {}
 
 // All addresses of a name, so that it does not matter which of them a client takes. Where only some can be had, those
 // are it; the first one decides what port 0 becomes.
@@ -149,13 +145,29 @@ Task<LinuxNetwork::Connected> LinuxNetwork::connect_any(Candidates candidates, I
   co_return std::move(race.result);
 }
 
+// Many clients dial the same broker at once, and one lookup serves them all.
+Future<LinuxNetwork::Candidates> LinuxNetwork::join_lookup(const Address& address) {
+  const std::pair key(address.host, address.port);
+  const bool is_new = !lookups_.contains(key);
+  if (is_new && lookups_.size() >= lookup_limit) return Future<Candidates>::ready({});
+  auto [promise, future] = reactor_->make_future<Candidates>();
+  std::erase_if(lookups_[key], [](const Promise<Candidates>& waiter) { return !waiter.wanted(); });
+  lookups_[key].push_back(std::move(promise));
+  if (is_new) {
+    resolver_->look_up(address, *inbox_, [this, key](const Candidates& found) {
+      const auto lookup = lookups_.extract(key);
+      for (Promise<Candidates>& waiter : lookup.mapped()) waiter.complete(found);
+    });
+  }
+  return std::move(future);
+}
+
 // Empty when nothing was found in time: the lookup itself cannot be called back, its late answer is dropped.
 Task<LinuxNetwork::Candidates> LinuxNetwork::look_up(Address address, Instant deadline) {
   auto [promise, future] = reactor_->make_future<Candidates>();
   Lookup lookup{std::move(promise)};
   TaskGroup racers(reactor_->ready());
-  std::move_only_function<Candidates()> work = [address] { return resolve(address, NameLookup::full); };
-  Future<Candidates> found = resolver_.call<Candidates>(reactor_->ready(), std::move(work), Candidates());
+  Future<Candidates> found = join_lookup(address);
   racers.spawn(answer(std::move(found), lookup));
   Future<Done> over = reactor_->sleep_until(deadline);
   racers.spawn(give_up(std::move(over), lookup));

@@ -2,13 +2,17 @@
 // the file thread.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "io/linux/addresses.h"
-#include "io/linux/background.h"
 #include "io/linux/dial_options.h"
 #include "io/linux/linux_reactor.h"
 #include "io/linux/poller.h"
+#include "io/linux/resolver.h"
 #include "io/socket.h"
 #include "io/task.h"
 
@@ -17,12 +21,16 @@ namespace highwater::io {
 class LinuxNetwork final : public Network {
  public:
   LinuxNetwork(Reactor& reactor, Poller& poller, Inbox& inbox, PortSharing sharing);
+  ~LinuxNetwork() override { resolver_->forget(*inbox_); }
+  LinuxNetwork(const LinuxNetwork&) = delete;
+  LinuxNetwork& operator=(const LinuxNetwork&) = delete;
 
   // A host that is a name is looked up on the spot: listeners are opened before anything is served.
   IoResult<std::unique_ptr<Listener>> listen(Address address, ListenOptions options) override;
   Future<IoResult<std::unique_ptr<Socket>>> connect(Address address, Duration timeout) override;
   IoStatus adopt(Socket& detached) override;
   void set_dial_options(const DialOptions& options) { dial_options_ = options; }
+  void set_resolver(std::shared_ptr<Resolver> resolver) { resolver_ = std::move(resolver); }
 
   using Connected = IoResult<std::unique_ptr<Socket>>;
   using Candidates = std::vector<SocketAddress>;
@@ -32,15 +40,18 @@ class LinuxNetwork final : public Network {
 
  private:
   Task<void> dial(Address address, Duration timeout, Promise<Connected> promise);
+  Future<Candidates> join_lookup(const Address& address);
   Task<Candidates> look_up(Address address, Instant deadline);
   Task<Connected> dial_one(SocketAddress address, Instant deadline);
 
   Reactor* reactor_;
   Poller* poller_;
+  Inbox* inbox_;
   PortSharing sharing_;
   DialOptions dial_options_;
   DialBackoff backoff_;
-  Background resolver_;
+  std::shared_ptr<Resolver> resolver_ = std::make_shared<Resolver>();
+  std::map<std::pair<std::string, std::uint16_t>, std::vector<Promise<Candidates>>> lookups_;  // those in progress
   TaskGroup dialling_;
 };
 
