@@ -14,7 +14,6 @@ namespace highwater::link {
 namespace {
 
 constexpr std::size_t pieces_per_write = 64;
-constexpr Duration watch_interval = Duration::from_seconds(1);
 constexpr Duration throttle_max = Duration::from_seconds(600);
 
 }  // namespace
@@ -99,14 +98,28 @@ io::Future<LinkResult<Answer>> Channel::exchange(Outgoing request) {
   pending_.push_back(
       {request.key, request.version, request.correlation_id, reactor_->now(), request.timeout, std::move(promise)});
   queue(request);
-  start_watching();
+  watch(request.timeout);
   return std::move(future);
 }
 
-void Channel::start_watching() {
-  if (watching_ || state_ == State::closed) return;
-  watching_ = true;
-  tasks_.spawn(watch_deadlines());
+void Channel::watch(Duration timeout) { watch_until(reactor_->now() + timeout); }
+
+void Channel::watch_until(Instant deadline) {
+  if (deadline >= next_check_ || state_ == State::closed) return;
+  next_check_ = deadline;
+  tasks_.spawn(check_deadlines_at(deadline));
+}
+
+bool Channel::can_change_client() const {
+  return usable() && pending_.empty() && !renewal_ && !has_sent_unanswered_ && throttled_until_ <= reactor_->now();
+}
+
+void Channel::change_client(const ChannelOptions& options) {
+  options_.client_id = options.client_id;
+  options_.request_timeout = options.request_timeout;
+  options_.in_flight_max = options.in_flight_max;
+  options_.answer_bytes_max = options.answer_bytes_max;
+  options_.failure_count = options.failure_count;
 }
 
 io::Future<LinkResult<void>> Channel::flushed() {
@@ -116,7 +129,7 @@ io::Future<LinkResult<void>> Channel::flushed() {
   auto [promise, future] = reactor_->make_future<LinkResult<void>>();
   if (flush_waiters_.empty()) flush_started_ = reactor_->now();
   flush_waiters_.push_back(std::move(promise));
-  start_watching();
+  watch(options_.request_timeout);
   return std::move(future);
 }
 
@@ -127,6 +140,7 @@ void Channel::throttle(Duration time) {
 LinkResult<void> Channel::send_only(Outgoing request) {
   renew_session_if_due();
   if (state_ != State::open) return std::unexpected(LinkError::disconnected);
+  has_sent_unanswered_ = true;
   queue(request);
   if (state_ != State::open) return std::unexpected(LinkError::disconnected);
   return {};
@@ -208,20 +222,16 @@ io::Task<void> Channel::write_loop() {
 }
 
 // Kafka's clients give up a connection on which an answer is overdue: what comes later could not be told apart.
-io::Task<void> Channel::watch_deadlines() {
-  while (!pending_.empty() || !flush_waiters_.empty()) {
-    Instant earliest = Instant::never();
-    if (!flush_waiters_.empty()) earliest = std::max(flush_started_, throttled_until_) + options_.request_timeout;
-    for (const Pending& each : pending_)
-      earliest = std::min(earliest, std::max(each.queued, throttled_until_) + each.timeout);
-    if (earliest <= reactor_->now()) {
-      fail(LinkError::timed_out);
-      break;
-    }
-    const Instant next_look = std::min(earliest, reactor_->now() + watch_interval);
-    co_await reactor_->sleep_until(next_look);
-  }
-  watching_ = false;
+io::Task<void> Channel::check_deadlines_at(Instant moment) {
+  co_await reactor_->sleep_until(moment);
+  if (next_check_ != moment) co_return;  // an earlier check has replaced this one
+  next_check_ = Instant::never();
+  Instant earliest = Instant::never();
+  if (!flush_waiters_.empty()) earliest = std::max(flush_started_, throttled_until_) + options_.request_timeout;
+  for (const Pending& each : pending_)
+    earliest = std::min(earliest, std::max(each.queued, throttled_until_) + each.timeout);
+  if (earliest <= reactor_->now()) co_return fail(LinkError::timed_out);
+  watch_until(earliest);
 }
 
 // Load balancers drop idle flows silently; the next request on one would wait for its whole timeout.

@@ -71,6 +71,13 @@ class Channel {
   const io::Address& address() const { return address_; }
   const ChannelOptions& options() const { return options_; }
 
+  // Whether a request of another client would neither wait for earlier ones nor for a throttle. Never after
+  // send_only(), because nothing tells when the peer has processed that.
+  bool can_change_client() const;
+  // Takes the client id, the limits and the failure count from `options`. The security stays.
+  void change_client(const ChannelOptions& options);
+  Instant last_used() const { return last_used_; }
+
   // The highest version within [lowest, highest] that the peer speaks too.
   std::optional<std::int16_t> version_of(api::ApiKey key, std::int16_t lowest, std::int16_t highest) const;
   // The level of a feature of the cluster, as the peer knew it when the connection was opened; 0: it has none.
@@ -123,9 +130,10 @@ class Channel {
   io::Task<void> read_loop();
   io::Task<bool> read_exactly(MutableBytes target);
   io::Task<void> write_loop();
-  io::Task<void> watch_deadlines();
+  io::Task<void> check_deadlines_at(Instant moment);
   io::Task<void> close_when_idle();
-  void start_watching();
+  void watch(Duration timeout);
+  void watch_until(Instant deadline);
   void start_writing();
   static void append_frame(Outgoing& request, std::deque<Slice>& bytes);
   void queue(Outgoing& request);
@@ -160,8 +168,9 @@ class Channel {
   std::optional<Renewal> renewal_;
   std::optional<std::int32_t> login_correlation_;  // of the login request in pending_
   bool writing_ = false;
-  bool watching_ = false;
-  io::TaskGroup tasks_;  // last: its frames use all of the above
+  bool has_sent_unanswered_ = false;
+  Instant next_check_ = Instant::never();  // not after the earliest deadline
+  io::TaskGroup tasks_;                    // last: its frames use all of the above
 };
 
 }  // namespace highwater::link

@@ -66,7 +66,7 @@ io::Task<LinkResult<Response>> Channel::login_call(Request request, std::int16_t
   login_correlation_ = outgoing.correlation_id;
   append_frame(outgoing, outgoing_);
   start_writing();
-  start_watching();
+  watch(ahead + outgoing.timeout);
   const LinkResult<Answer> answer = co_await std::move(future);
   if (!answer) co_return std::unexpected(answer.error());
   wire::Reader reader(answer->body);
