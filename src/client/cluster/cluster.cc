@@ -42,18 +42,28 @@ void keep_later_leaders(const TopicFacts& known, TopicFacts& told) {
     if (told.partitions[i].epoch < known.partitions[i].epoch) told.partitions[i] = known.partitions[i];
 }
 
-ClusterOptions with_failure_count(ClusterOptions options) {
+ClusterOptions completed(ClusterOptions options, const SharedCluster* shared) {
+  if (shared != nullptr) options.channel.security = shared->security;
+  options.identity = std::string();  // it contains secrets
   options.channel.failure_count = std::make_shared<std::uint64_t>(0);
   return options;
 }
 
 }  // namespace
 
-Cluster::Cluster(io::Reactor& reactor, ClusterOptions options)
+std::shared_ptr<SharedCluster> share_cluster(io::Reactor& reactor, const ClusterOptions& options) {
+  auto shared = std::make_shared<SharedCluster>();
+  shared->pool = std::make_unique<ConnectionPool>(reactor);
+  shared->security = options.channel.security;
+  return shared;
+}
+
+Cluster::Cluster(io::Reactor& reactor, ClusterOptions options, std::shared_ptr<SharedCluster> shared)
     : reactor_(&reactor),
-      options_(with_failure_count(std::move(options))),
-      peers_(reactor, options_.channel),
-      fetched_from_(reactor, options_.channel) {}
+      options_(completed(std::move(options), shared.get())),
+      shared_(shared != nullptr ? std::move(shared) : std::make_shared<SharedCluster>()),
+      peers_(reactor, options_.channel, shared_->pool.get()),
+      fetched_from_(reactor, options_.channel, nullptr) {}
 
 const TopicFacts* Cluster::topic(const std::string& name) const {
   const auto found = topics_.find(name);
@@ -65,7 +75,10 @@ std::optional<PartitionLeader> Cluster::leader(const std::string& name, std::int
   if (facts == nullptr || partition < 0 || static_cast<std::size_t>(partition) >= facts->partitions.size()) {
     return std::nullopt;
   }
-  const PartitionLeader& leader = facts->partitions[static_cast<std::size_t>(partition)];
+  const auto index = static_cast<std::size_t>(partition);
+  PartitionLeader leader = facts->partitions[index];
+  if (facts->shared_leaders != nullptr && (*facts->shared_leaders)[index].epoch > leader.epoch)
+    leader = (*facts->shared_leaders)[index];
   if (leader.node == no_node) return std::nullopt;
   return leader;
 }
@@ -81,49 +94,54 @@ bool Cluster::metadata_is_stale(const std::string& name) const {
          facts->connection_failures != *options_.channel.failure_count;
 }
 
-io::Task<Cluster::Dialled> Cluster::dial(link::Peers& peers, io::Address address) {
-  if (auto open = peers.open_channel(address); open != nullptr) co_return Dialled(std::move(open));
+io::Task<Cluster::Dialled> Cluster::dial(Connections& connections, io::Address address) {
+  if (auto open = connections.open_channel(address); open != nullptr) co_return Dialled(std::move(open));
   const std::pair key(address.host, address.port);
-  if (const auto found = reconnects_.find(key);
-      found != reconnects_.end() && found->second.not_before > reactor_->now()) {
+  if (const auto found = shared_->reconnects.find(key);
+      found != shared_->reconnects.end() && found->second.not_before > reactor_->now()) {
     ++*options_.channel.failure_count;
     co_return std::unexpected(found->second.error);
   }
-  auto dialled = co_await peers.channel(std::move(address));
+  auto dialled = co_await connections.channel(std::move(address));
   if (dialled.has_value()) {
-    reconnects_.erase(key);
-    co_return Dialled(std::move(*dialled));
+    shared_->reconnects.erase(key);
+    co_return dialled;
   }
-  Reconnect& reconnect = reconnects_[key];
-  reconnect.error = ClientError::of(dialled.error(), peers.failure_text());
-  if (dialled.error() == link::LinkError::unreachable) reconnect.error.detail = peers.failure_text();
+  SharedCluster::Reconnect& reconnect = shared_->reconnects[key];
+  reconnect.error = dialled.error();
+  // The clients that waited for one attempt count as one failure.
+  if (reconnect.not_before > reactor_->now()) co_return dialled;
   reconnect.not_before =
       reactor_->now() + exponential_backoff(options_.reconnect_backoff_min, options_.reconnect_backoff_max,
                                             ++reconnect.failures, reactor_->random());
-  co_return std::unexpected(reconnect.error);
+  co_return dialled;
+}
+
+std::unique_ptr<Connections> Cluster::separate_connections() {
+  return std::make_unique<Connections>(*reactor_, options_.channel, shared_->pool.get());
 }
 
 io::Task<Cluster::Dialled> Cluster::dedicated_channel(io::Address address) {
-  link::Peers unshared(*reactor_, options_.channel);
+  Connections unshared(*reactor_, options_.channel, nullptr);
   Dialled dialled = co_await dial(unshared, std::move(address));
   co_return dialled;
 }
 
 io::Task<Cluster::Dialled> Cluster::channel(NodeId node) {
-  const auto found = brokers_.find(node);
-  if (found == brokers_.end()) co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
+  const auto found = shared_->brokers.find(node);
+  if (found == shared_->brokers.end()) co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
   Dialled dialled = co_await dial(peers_, found->second);
   co_return dialled;
 }
 
 std::shared_ptr<link::Channel> Cluster::open_channel(NodeId node) const {
-  const auto found = brokers_.find(node);
-  return found == brokers_.end() ? nullptr : peers_.open_channel(found->second);
+  const auto found = shared_->brokers.find(node);
+  return found == shared_->brokers.end() ? nullptr : peers_.open_channel(found->second);
 }
 
 io::Task<Cluster::Dialled> Cluster::fetch_channel(NodeId node) {
-  const auto found = brokers_.find(node);
-  if (found == brokers_.end()) co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
+  const auto found = shared_->brokers.find(node);
+  if (found == shared_->brokers.end()) co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
   Dialled dialled = co_await dial(fetched_from_, found->second);
   co_return dialled;
 }
@@ -131,7 +149,7 @@ io::Task<Cluster::Dialled> Cluster::fetch_channel(NodeId node) {
 io::Task<Cluster::Dialled> Cluster::any_channel() {
   if (auto open = peers_.any_open(); open != nullptr) co_return Dialled(std::move(open));
   std::vector<io::Address> candidates;
-  for (const auto& [node, address] : brokers_) candidates.push_back(address);
+  for (const auto& [node, address] : shared_->brokers) candidates.push_back(address);
   if (candidates.empty() || options_.rebootstrap_after)
     for (const io::Address& address : options_.bootstrap) candidates.push_back(address);
   ClientError last = ClientError::of(link::LinkError::unreachable);
@@ -154,11 +172,11 @@ io::Task<ClientResult<void>> Cluster::refresh_controllers() {
   const messages::DescribeClusterResponse& response = answer->value;
   const api::ErrorCode error = api::error_from_wire(response.error_code);
   if (error != api::ErrorCode::none) co_return std::unexpected(ClientError::of(error));
-  brokers_.clear();
+  shared_->brokers.clear();
   for (const auto& node : response.brokers)
-    brokers_[node.broker_id] = {node.host.str(), static_cast<std::uint16_t>(node.port)};
-  controller_ = response.controller_id;
-  cluster_id_ = response.cluster_id.str();
+    shared_->brokers[node.broker_id] = {node.host.str(), static_cast<std::uint16_t>(node.port)};
+  shared_->controller = response.controller_id;
+  shared_->cluster_id = response.cluster_id.str();
   co_return ClientResult<void>{};
 }
 
@@ -171,16 +189,17 @@ io::Task<ClientResult<void>> Cluster::refresh_all() { return load_metadata(std::
 
 void Cluster::rebootstrap() {
   disconnect();
-  brokers_.clear();
-  reconnects_.clear();
-  rebootstrap_at_ = Instant::never();
+  if (shared_->pool != nullptr) shared_->pool->close_free();
+  shared_->brokers.clear();
+  shared_->reconnects.clear();
+  shared_->rebootstrap_at = Instant::never();
   ++*options_.channel.failure_count;
 }
 
 io::Task<ClientResult<void>> Cluster::load_metadata(TopicNames topics) {
-  if (rebootstrap_at_ <= reactor_->now()) rebootstrap();
+  if (shared_->rebootstrap_at <= reactor_->now()) rebootstrap();
   if (options_.rebootstrap_after)
-    rebootstrap_at_ = std::min(rebootstrap_at_, reactor_->now() + *options_.rebootstrap_after);
+    shared_->rebootstrap_at = std::min(shared_->rebootstrap_at, reactor_->now() + *options_.rebootstrap_after);
   Dialled channel = co_await any_channel();
   if (!channel.has_value()) co_return std::unexpected(channel.error());
   messages::MetadataRequest request;
@@ -217,12 +236,12 @@ io::Task<ClientResult<void>> Cluster::load_metadata(TopicNames topics) {
 }
 
 void Cluster::store(const messages::MetadataResponse& response, std::uint64_t connection_failures) {
-  rebootstrap_at_ = Instant::never();
-  brokers_.clear();
+  shared_->rebootstrap_at = Instant::never();
+  shared_->brokers.clear();
   for (const auto& broker : response.brokers)
-    brokers_[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
-  controller_ = response.controller_id;
-  if (response.cluster_id.has_value()) cluster_id_ = response.cluster_id->str();
+    shared_->brokers[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
+  shared_->controller = response.controller_id;
+  if (response.cluster_id.has_value()) shared_->cluster_id = response.cluster_id->str();
   for (const auto& each : response.topics) {
     if (!each.name.has_value()) continue;
     TopicFacts received = facts_of(each);
@@ -230,8 +249,24 @@ void Cluster::store(const messages::MetadataResponse& response, std::uint64_t co
     received.connection_failures = connection_failures;
     TopicFacts& known = topics_[each.name->str()];
     keep_later_leaders(known, received);
+    share_leaders(received);
     known = std::move(received);
   }
+}
+
+void Cluster::share_leaders(TopicFacts& facts) {
+  if (shared_->pool == nullptr || facts.id == Uuid()) return;
+  if (shared_->leaders.size() > shared_->sweep_leaders_at) {
+    std::erase_if(shared_->leaders, [](const auto& each) { return each.second.expired(); });
+    shared_->sweep_leaders_at = shared_->leaders.size() * 2;
+  }
+  auto& entry = shared_->leaders[facts.id];
+  facts.shared_leaders = entry.lock();
+  if (facts.shared_leaders == nullptr) entry = facts.shared_leaders = std::make_shared<std::vector<PartitionLeader>>();
+  std::vector<PartitionLeader>& leaders = *facts.shared_leaders;
+  leaders.resize(std::max(leaders.size(), facts.partitions.size()));
+  for (std::size_t i = 0; i < facts.partitions.size(); ++i)
+    if (facts.partitions[i].epoch >= leaders[i].epoch) leaders[i] = facts.partitions[i];
 }
 
 }  // namespace highwater::client

@@ -1,5 +1,7 @@
 // What a client knows of a cluster: brokers, topics, leaders, and one open channel per broker. Shared by the producers,
 // consumers and admin calls of one client; all on one reactor, which it must not outlive. Nothing is retried here.
+//
+// With a SharedCluster, the channels of channel(), open_channel() and any_channel() are borrowed: see ConnectionPool.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "client/cluster/connections.h"
 #include "client/cluster/errors.h"
 #include "foundation/base/ids.h"
 #include "io/reactor.h"
-#include "link/peers.h"
 #include "protocol/messages/fwd.h"
 
 namespace highwater::client {
@@ -46,25 +48,49 @@ struct TopicFacts {
   std::vector<PartitionLeader> partitions;  // by index
   bool is_internal = false;
   Instant updated = {};
-  std::uint64_t connection_failures = 0;  // of the cluster, when the metadata was requested
+  std::uint64_t connection_failures = 0;                              // of the cluster, when the metadata was requested
+  std::shared_ptr<std::vector<PartitionLeader>> shared_leaders = {};  // the latest that any client has seen for `id`
 };
+
+// What the clients with one identity on one reactor have in common. A client on its own has one without a pool.
+struct SharedCluster {
+  struct Reconnect {
+    std::int32_t failures = 0;
+    Instant not_before;
+    ClientError error;
+  };
+
+  std::map<NodeId, io::Address> brokers;
+  NodeId controller = no_node;
+  std::string cluster_id;
+  std::map<Uuid, std::weak_ptr<std::vector<PartitionLeader>>> leaders;  // by topic id
+  std::size_t sweep_leaders_at = 0;
+  std::map<std::pair<std::string, std::uint16_t>, Reconnect> reconnects;
+  Instant rebootstrap_at = Instant::never();
+  std::unique_ptr<ConnectionPool> pool;
+  link::Security security;  // one TLS context and one token for all
+};
+
+// For the clients whose options have the same identity as these.
+std::shared_ptr<SharedCluster> share_cluster(io::Reactor& reactor, const ClusterOptions& options);
 
 class Cluster {
  public:
-  Cluster(io::Reactor& reactor, ClusterOptions options);
+  Cluster(io::Reactor& reactor, ClusterOptions options, std::shared_ptr<SharedCluster> shared = nullptr);
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
   io::Reactor& reactor() { return *reactor_; }
   const ClusterOptions& options() const { return options_; }
-  const std::map<NodeId, io::Address>& brokers() const { return brokers_; }
+  const std::map<NodeId, io::Address>& brokers() const { return shared_->brokers; }
   void set_auto_create(ClusterOptions::Creation creation) { options_.auto_create = creation; }
-  NodeId controller() const { return controller_; }
-  const std::string& cluster_id() const { return cluster_id_; }
+  NodeId controller() const { return shared_->controller; }
+  const std::string& cluster_id() const { return shared_->cluster_id; }
 
   // What the last refresh said about a topic; null when it was never asked for. A topic that was said not to exist has
   // its error.
   const TopicFacts* topic(const std::string& name) const;
+  // From the last refresh, or from that of another client if it saw a later epoch.
   std::optional<PartitionLeader> leader(const std::string& topic, std::int32_t partition) const;
   void forget_topic(const std::string& name) { topics_.erase(name); }
   const std::map<std::string, TopicFacts>& topics() const { return topics_; }
@@ -85,35 +111,29 @@ class Cluster {
   io::Task<ClientResult<std::shared_ptr<link::Channel>>> any_channel();
   // A new connection that only the caller uses.
   io::Task<ClientResult<std::shared_ptr<link::Channel>>> dedicated_channel(io::Address address);
-  // Closes every connection.
+  // For requests that must not wait for the client's others, nor delay them. The cluster must outlive the result.
+  std::unique_ptr<Connections> separate_connections();
+  io::Task<ClientResult<std::shared_ptr<link::Channel>>> dial(Connections& connections, io::Address address);
+  // Closes every connection, except those that are free for other clients.
   void disconnect();
 
  private:
   using Dialled = ClientResult<std::shared_ptr<link::Channel>>;
   using TopicNames = std::optional<std::vector<std::string>>;  // empty: all topics
-  struct Reconnect {
-    std::int32_t failures = 0;
-    Instant not_before;
-    ClientError error;
-  };
 
-  io::Task<Dialled> dial(link::Peers& peers, io::Address address);
   io::Task<ClientResult<void>> load_metadata(TopicNames topics);
   void store(const messages::MetadataResponse& response, std::uint64_t connection_failures);
+  void share_leaders(TopicFacts& facts);
   void rebootstrap();
   io::Task<ClientResult<void>> refresh_controllers();
 
   io::Reactor* reactor_;
   ClusterOptions options_;
-  std::map<NodeId, io::Address> brokers_;
-  NodeId controller_ = no_node;
-  std::string cluster_id_;
+  std::shared_ptr<SharedCluster> shared_;
   std::map<std::string, TopicFacts> topics_;
-  link::Peers peers_;
-  link::Peers fetched_from_;
+  Connections peers_;
+  Connections fetched_from_;
   std::size_t next_candidate_ = 0;
-  std::map<std::pair<std::string, std::uint16_t>, Reconnect> reconnects_;
-  Instant rebootstrap_at_ = Instant::never();
 };
 
 }  // namespace highwater::client

@@ -25,19 +25,26 @@ void Coordinator::heard(ErrorCode code) {
 }
 
 void Coordinator::forget() {
-  if (channel_ != nullptr) channel_->close();
-  channel_.reset();
+  connections_->disconnect();
+  last_channel_.reset();
+}
+
+std::optional<io::Address> Coordinator::known_address() const {
+  const std::shared_ptr<link::Channel> channel = last_channel_.lock();
+  return channel != nullptr && channel->usable() ? std::optional(channel->address()) : std::nullopt;
 }
 
 io::Task<Coordinator::Connected> Coordinator::connected() {
-  if (channel_ != nullptr && channel_->usable()) co_return Connected(channel_);
-  const ClientResult<CoordinatorNode> node = co_await find_coordinator(*cluster_, kind_, key_);
-  if (!node.has_value()) co_return std::unexpected(node.error());
-  Connected opened = co_await cluster_->dedicated_channel(node->address);
-  if (!opened.has_value()) co_return opened;
-  // A concurrent caller may have connected first and have a request in flight.
-  if (channel_ == nullptr || !channel_->usable()) channel_ = std::move(*opened);
-  co_return Connected(channel_);
+  std::optional<io::Address> address = known_address();
+  if (!address) {
+    const ClientResult<CoordinatorNode> node = co_await find_coordinator(*cluster_, kind_, key_);
+    if (!node.has_value()) co_return std::unexpected(node.error());
+    // A concurrent caller may have connected first and have a request in flight.
+    address = known_address().value_or(node->address);
+  }
+  Connected opened = co_await cluster_->dial(*connections_, std::move(*address));
+  last_channel_ = opened.value_or(nullptr);
+  co_return opened;
 }
 
 io::Task<ClientResult<CoordinatorNode>> find_coordinator(Cluster& cluster, CoordinatedKey kind, std::string key) {

@@ -1,11 +1,12 @@
-// The broker that coordinates one group or one transactional id, on a connection that nothing else uses: a join may
-// wait there for minutes. The broker is looked up for the first question, and again after every sign that another
-// broker coordinates the key now. On the cluster's reactor; the cluster must outlive it. Each question is asked once:
-// the caller decides about the next time.
+// The broker that coordinates one group or one transactional id, on a connection that nothing else uses meanwhile: a
+// join may wait there for minutes. The broker is looked up for the first question, and again after every sign that
+// another broker coordinates the key now. On the cluster's reactor; the cluster must outlive it. Each question is asked
+// once: the caller decides about the next time.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -28,7 +29,7 @@ io::Task<ClientResult<CoordinatorNode>> find_coordinator(Cluster& cluster, Coord
 class Coordinator {
  public:
   Coordinator(Cluster& cluster, CoordinatedKey kind, std::string key)
-      : cluster_(&cluster), kind_(kind), key_(std::move(key)) {}
+      : cluster_(&cluster), kind_(kind), key_(std::move(key)), connections_(cluster.separate_connections()) {}
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
@@ -55,10 +56,13 @@ class Coordinator {
   io::Task<Connected> connected();
 
  private:
+  std::optional<io::Address> known_address() const;
+
   Cluster* cluster_;
   CoordinatedKey kind_;
   std::string key_;
-  std::shared_ptr<link::Channel> channel_;
+  std::unique_ptr<Connections> connections_;
+  std::weak_ptr<link::Channel> last_channel_;  // while it is open, its address is taken for the coordinator's
 };
 
 }  // namespace highwater::client

@@ -87,7 +87,9 @@ class ScriptedCluster {
   Duration mute;
   // Observations.
   std::string last_host;
+  std::string last_client_id;
   int connections = 0;
+  int closed_connections = 0;  // by the client
 
  private:
   struct Host : io::sim::Program {
@@ -132,7 +134,10 @@ class ScriptedCluster {
     for (;;) {
       std::array<std::uint8_t, 4> prefix;
       const bool begun = co_await io::sim::read_whole(*socket, prefix);
-      if (!begun) co_return;
+      if (!begun) {
+        ++closed_connections;
+        co_return;
+      }
       std::vector<std::uint8_t> frame(static_cast<std::size_t>(wire::Reader(prefix).i32()));
       const bool whole = co_await io::sim::read_whole(*socket, frame);
       if (!whole) co_return;
@@ -152,6 +157,7 @@ class ScriptedCluster {
     wire::Reader reader(frame);
     messages::RequestHeader header;
     HW_CHECK(decode(reader, api::request_header_version(key, version), header));
+    last_client_id = header.client_id ? header.client_id->str() : "";
     wire::Writer writer;
     writer.i32(0);
     encode(writer, messages::ResponseHeader{header.correlation_id}, api::response_header_version(key, version));

@@ -74,6 +74,7 @@ io::Task<void> Sender::run() {
     serve_queues();
     // Sending may have unblocked open batches.
     if (drain_accumulator()) serve_queues();
+    for (auto& [node, broker] : brokers_) broker.dialled.reset();
     notify_waiters();
     auto [promise, future] = cluster_->reactor().make_future<io::Done>();
     sleeper_ = std::move(promise);
@@ -161,13 +162,20 @@ void Sender::plan(PartitionQueue& queue, Work& work) {
 
 // -- Produce requests
 
+bool Sender::is_lent_out(const Broker& broker) {
+  const std::shared_ptr<link::Channel> channel = broker.last_used.lock();
+  return channel != nullptr && channel->usable();
+}
+
 void Sender::serve_broker(NodeId node, std::vector<PartitionQueue*>& queues) {
   Broker& broker = brokers_[node];
   const std::shared_ptr<link::Channel> channel = cluster_->open_channel(node);
   if (channel == nullptr) {
+    if (is_lent_out(broker) && broker.connecting.failures == 0) broker.connecting.not_before = now();
     if (try_start(broker.connecting)) tasks_.spawn(connect(node));
     return;
   }
+  broker.last_used = channel;
   if (channel->throttled_until() > now()) {
     next_wake_ = std::min(next_wake_, channel->throttled_until());
     return;
@@ -276,10 +284,13 @@ void Sender::finish(Retried& task, std::int32_t failures) {
 io::Task<void> Sender::connect(NodeId node) {
   Retried& connecting = brokers_[node].connecting;
   // A closed connection may mean a new leader, and with acks=0 it is the only sign of one.
-  if (connecting.not_before != Instant{}) metadata_wanted_ = woken_ = true;
+  if (connecting.not_before != Instant{} && !is_lent_out(brokers_[node])) metadata_wanted_ = woken_ = true;
   const auto channel = co_await cluster_->channel(node);
   finish(connecting, channel.has_value() ? 0 : connecting.failures + 1);
-  if (channel.has_value()) co_return;
+  if (channel.has_value()) {
+    brokers_[node].dialled = *channel;
+    co_return;
+  }
   metadata_wanted_ = true;
   if (is_retriable(classify(ApiKey::produce, channel.error()))) co_return;
   for (auto& [key, queue] : queues_) {

@@ -47,6 +47,8 @@ class Sender {
   };
   struct Broker {
     Retried connecting;
+    std::shared_ptr<link::Channel> dialled;  // until the next pass, so that no other client borrows it first
+    std::weak_ptr<link::Channel> last_used;
     std::size_t in_flight = 0;
   };
   // What the queues need in one pass.
@@ -65,6 +67,8 @@ class Sender {
   bool drain_accumulator();
   void serve_queues();
   void plan(PartitionQueue& queue, Work& work);
+  // For a broker without a channel: whether the last one serves another client now, and has not failed.
+  static bool is_lent_out(const Broker& broker);
   void serve_broker(NodeId node, std::vector<PartitionQueue*>& queues);
   std::vector<ProduceEntry> collect(std::vector<PartitionQueue*>& queues);
   io::Task<void> produce(Broker& broker, std::shared_ptr<link::Channel> channel, std::vector<ProduceEntry> entries);
