@@ -65,10 +65,10 @@ io::Task<GroupResult<void>> CustomMember::heartbeat() {
 
 MembershipEvent::Kind CustomMember::take_event() {
   using Kind = MembershipEvent::Kind;
-  const bool is_outside = identity_.generation < 0 || reactor_->now() >= session_end_;
-  if (state_ == State::stable && (rebalance_requested_ || is_outside)) state_ = State::rebalance_due;
-  if ((std::exchange(is_expelled_, false) || is_outside) && std::exchange(holds_assignment_, false)) return Kind::lost;
-  if (std::exchange(is_new_, false) && !is_outside) {
+  if (state_ == State::stable && (rebalance_requested_ || is_outside())) state_ = State::rebalance_due;
+  if ((std::exchange(is_expelled_, false) || is_outside()) && std::exchange(holds_assignment_, false))
+    return Kind::lost;
+  if (std::exchange(is_new_, false) && !is_outside()) {
     holds_assignment_ = true;
     return Kind::assigned;
   }
@@ -89,13 +89,42 @@ io::Task<ConsumerResult<MembershipEvent>> CustomMember::poll(Instant deadline) {
     if (kind != MembershipEvent::Kind::none) co_return MembershipEvent{kind, generation_};
     if (error_) {
       ConsumerError error = error_->error;
-      if (error_->action != ErrorAction::fatal) error_.reset();
+      if (error_->action != ErrorAction::fatal) {
+        error_.reset();
+        expect_ready();
+      }
       co_return std::unexpected(std::move(error));
     }
-    if (std::exchange(woken_, false) || reactor_->now() >= deadline) co_return MembershipEvent{kind, generation_};
+    if (std::exchange(woken_, false) || reactor_->now() >= deadline) {
+      expect_ready();
+      co_return MembershipEvent{kind, generation_};
+    }
     const Instant until = holds_assignment_ ? std::min(deadline, session_end_) : deadline;
     co_await changed_.wait(until);
   }
+}
+
+void CustomMember::on_ready(std::function<void()> ready) {
+  ready_ = std::move(ready);
+  if (ready_) ready_();
+}
+
+bool CustomMember::needs_poll() const {
+  if (error_ || is_new_ || (holds_assignment_ && (is_expelled_ || is_outside()))) return true;
+  return state_ == State::stable ? rebalance_requested_ || is_outside() : state_ != State::joining;
+}
+
+void CustomMember::expect_ready() {
+  if (ready_ && task_ != nullptr && !std::exchange(expects_ready_, true)) task_->spawn(signal_ready());
+}
+
+io::Task<void> CustomMember::signal_ready() {
+  while (!needs_poll()) {
+    const Instant until = holds_assignment_ ? session_end_ : Instant::never();
+    co_await changed_.wait(until);
+  }
+  expects_ready_ = false;
+  if (ready_) ready_();
 }
 
 void CustomMember::wake() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -31,6 +32,8 @@ class CustomMember {
   // Ends a waiting poll(), or else the next one.
   void wake();
   void request_rebalance();
+  // Calls `ready` now, and after a poll() without an event as soon as another one has something to do.
+  void on_ready(std::function<void()> ready);
   // Final.
   io::Task<ConsumerResult<void>> leave();
 
@@ -39,6 +42,10 @@ class CustomMember {
   io::Task<GroupResult<void>> join();
   io::Task<GroupResult<void>> heartbeat();
   MembershipEvent::Kind take_event();
+  bool is_outside() const { return identity_.generation < 0 || reactor_->now() >= session_end_; }
+  bool needs_poll() const;
+  void expect_ready();
+  io::Task<void> signal_ready();
 
   io::Reactor* reactor_;
   GroupOptions options_;
@@ -59,6 +66,8 @@ class CustomMember {
   bool rebalance_requested_ = false;
   bool is_expelled_ = false;
   bool woken_ = false;
+  std::function<void()> ready_;
+  bool expects_ready_ = false;  // signal_ready() is running
   Instant session_end_ = Instant::never();
   std::optional<GroupError> error_;
   Notifier changed_;
