@@ -10,9 +10,9 @@
 //   });
 //   consumer->on_ready(task.waker());
 //
-// Clients with the same cluster and credentials share their metadata and, where requests cannot delay each other,
-// their connections. Callbacks that run "on the client's thread" run on a shared event loop, and must not call a
-// function that waits, of any client of the runtime.
+// Clients with the same cluster and credentials share what they know of brokers and leaders, and take turns on their
+// connections, so that none waits behind another. Callbacks that run "on the client's thread" run on a shared event
+// loop, and must not call a function that waits, of any client of the runtime.
 #pragma once
 
 #include <highwater/client.h>
@@ -46,7 +46,8 @@ class Task {
   void wake() const;
   // Calls wake(). It may outlive the task.
   std::function<void()> waker() const;
-  // No step starts after this. Waits for a running step, unless it is called from that step.
+  // No step starts after this. Waits for a running step, unless it is called from that step; so two steps must not
+  // stop each other. Destroys the step.
   void stop();
 
  private:
@@ -74,9 +75,9 @@ struct RuntimeOptions {
 struct RuntimeCounters {
   std::size_t clients = 0;
   std::size_t tasks = 0;
-  std::size_t queued_tasks = 0;  // waiting for a thread
-  std::size_t threads = 0;       // of the pool
-  std::size_t blocked_threads = 0;
+  std::size_t queued_tasks = 0;     // waiting for a thread
+  std::size_t threads = 0;          // of the pool
+  std::size_t blocked_threads = 0;  // in a BlockingScope, or found to wait without one
 };
 
 // A shared handle: the threads end with the last copy, client and task. Thread-safe.

@@ -75,6 +75,7 @@ class ShareConsumer {
  public:
   // Does not wait for a broker. A wrong setting is reported here.
   static Result<ShareConsumer> open(const Config& config, OnAcknowledged listener = {});
+  static Result<ShareConsumer> open(const Config& config, const Runtime& runtime, OnAcknowledged listener = {});
   ShareConsumer(ShareConsumer&&) noexcept;
   ShareConsumer& operator=(ShareConsumer&&) noexcept;
   // As close().

@@ -1,4 +1,4 @@
-// The public member of a group with a custom protocol: client::CustomMember on a thread of its own.
+// The public member of a group with a custom protocol: client::CustomMember on a loop.
 #include <mutex>
 #include <utility>
 
@@ -7,17 +7,19 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
+#include "foundation/base/try.h"
 
 namespace highwater::kafka {
 
 class GroupMemberBody final : private client::GroupProtocol {
  public:
-  GroupMemberBody(const client::ClusterOptions& cluster, const client::GroupOptions& group,
-                  kafka::GroupProtocol protocol, std::unique_ptr<Loop> loop)
+  static Result<std::unique_ptr<GroupMemberBody>> open(const Config& config, kafka::GroupProtocol protocol,
+                                                       const Runtime* runtime);
+  GroupMemberBody(const client::GroupOptions& group, kafka::GroupProtocol protocol, std::unique_ptr<Loop> loop)
       : protocol_(std::move(protocol)), loop_(std::move(loop)) {
     loop_->call([&] {
-      cluster_ = std::make_unique<client::Cluster>(loop_->reactor(), cluster);
-      member_ = std::make_unique<client::CustomMember>(*cluster_, group, static_cast<client::GroupProtocol&>(*this));
+      member_ =
+          std::make_unique<client::CustomMember>(loop_->cluster(), group, static_cast<client::GroupProtocol&>(*this));
     });
   }
   ~GroupMemberBody() { [[maybe_unused]] const Result<void> closed = close(); }
@@ -34,19 +36,26 @@ class GroupMemberBody final : private client::GroupProtocol {
   }
 
   void post(void (client::CustomMember::*action)()) {
-    loop_->reactor().post([this, action] {
+    loop_->post([this, action] {
       if (member_ != nullptr) (*member_.*action)();
     });
   }
 
+  void on_ready(std::function<void()> ready) {
+    loop_->call([&] {
+      if (member_ != nullptr) member_->on_ready(std::move(ready));
+    });
+  }
+
   Result<void> close() {
+    const BlockingScope blocking;
     post(&client::CustomMember::wake);
     const std::lock_guard lock(polling_);
     if (member_ == nullptr) return {};
     const Result<void> left = to_program(loop_->wait(member_->leave()));
     loop_->call([this] {
       member_.reset();
-      cluster_.reset();
+      loop_->cluster().disconnect();
     });
     return left;
   }
@@ -78,10 +87,9 @@ class GroupMemberBody final : private client::GroupProtocol {
   }
 
   kafka::GroupProtocol protocol_;
-  std::mutex polling_;                        // held by poll() and close()
-  std::unique_ptr<client::Cluster> cluster_;  // these two live on the loop
-  std::unique_ptr<client::CustomMember> member_;
-  std::unique_ptr<Loop> loop_;  // last: its thread uses all of the above
+  std::mutex polling_;                            // held by poll() and close()
+  std::unique_ptr<client::CustomMember> member_;  // lives on the loop
+  std::unique_ptr<Loop> loop_;                    // last: its thread uses all of the above
 };
 
 GroupMember::GroupMember(std::unique_ptr<GroupMemberBody> body) : body_(std::move(body)) {}
@@ -89,22 +97,33 @@ GroupMember::GroupMember(GroupMember&&) noexcept = default;
 GroupMember& GroupMember::operator=(GroupMember&&) noexcept = default;
 GroupMember::~GroupMember() = default;
 
-Result<GroupMember> GroupMember::open(const Config& config, GroupProtocol protocol) {
+Result<std::unique_ptr<GroupMemberBody>> GroupMemberBody::open(const Config& config, kafka::GroupProtocol protocol,
+                                                               const Runtime* runtime) {
   if (protocol.type.empty() || protocol.names.empty() || !protocol.assign)
     return error_of(Error::Kind::config, "A group protocol needs a type, a name and an assign function");
-  const Result<ConsumerSettings> settings = read_consumer_settings(config, {});
+  Result<ConsumerSettings> settings = read_consumer_settings(config, {});
   if (!settings) return std::unexpected(settings.error());
   const std::optional<client::GroupOptions>& group = settings->consumer.group;
   if (!group || group->protocol != client::GroupOptions::Protocol::classic)
     return error_of(Error::Kind::config, "A group member needs group.id and group.protocol=classic");
-  Result<std::unique_ptr<Loop>> loop = Loop::start();
+  Result<std::unique_ptr<Loop>> loop = Loop::attach(std::move(settings->cluster), runtime);
   if (!loop) return std::unexpected(loop.error());
-  return GroupMember(
-      std::make_unique<GroupMemberBody>(settings->cluster, *group, std::move(protocol), std::move(*loop)));
+  return std::make_unique<GroupMemberBody>(*group, std::move(protocol), std::move(*loop));
+}
+
+Result<GroupMember> GroupMember::open(const Config& config, GroupProtocol protocol) {
+  HW_ASSIGN(auto body, GroupMemberBody::open(config, std::move(protocol), nullptr));
+  return GroupMember(std::move(body));
+}
+
+Result<GroupMember> GroupMember::open(const Config& config, GroupProtocol protocol, const Runtime& runtime) {
+  HW_ASSIGN(auto body, GroupMemberBody::open(config, std::move(protocol), &runtime));
+  return GroupMember(std::move(body));
 }
 
 Result<GroupEvent> GroupMember::poll(Milliseconds limit) { return body_->poll(limit); }
 void GroupMember::wakeup() { body_->post(&client::CustomMember::wake); }
+void GroupMember::on_ready(std::function<void()> ready) { body_->on_ready(std::move(ready)); }
 void GroupMember::request_rebalance() { body_->post(&client::CustomMember::request_rebalance); }
 Result<void> GroupMember::close() { return body_->close(); }
 

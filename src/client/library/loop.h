@@ -19,6 +19,8 @@
 
 namespace highwater::kafka {
 
+struct SharedLoop;
+
 class Loop {
  public:
   using Work = std::move_only_function<void()>;
@@ -51,7 +53,7 @@ class Loop {
   }
 
  private:
-  explicit Loop(std::unique_ptr<io::ReactorThread> thread);
+  Loop() = default;
 
   template <class T>
   static io::Task<void> store(io::Task<T> task, std::optional<T>& result) {
@@ -59,7 +61,10 @@ class Loop {
   }
   void run(io::Task<void> task);
 
-  std::unique_ptr<io::ReactorThread> thread_;
+  std::shared_ptr<RuntimeBody> runtime_;  // either this, with its loop,
+  SharedLoop* shared_ = nullptr;
+  std::unique_ptr<io::ReactorThread> own_thread_;  // or this
+  io::ReactorThread* thread_ = nullptr;
   std::shared_ptr<bool> is_attached_ = std::make_shared<bool>(true);  // these three live on the loop
   std::unique_ptr<client::Cluster> cluster_;
   std::unique_ptr<io::TaskGroup> tasks_;

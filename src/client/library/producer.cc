@@ -10,6 +10,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <semaphore>
 #include <shared_mutex>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
 #include "client/library/settings.h"
+#include "foundation/base/try.h"
 #include "io/linux/clock.h"
 
 namespace highwater::kafka {
@@ -62,15 +64,19 @@ io::Task<client::ClientResult<void>> begin_on(client::Producer& producer) { co_r
 
 class ProducerBody {
  public:
-  ProducerBody(ProducerSettings settings, std::unique_ptr<Loop> loop)
-      : settings_(std::move(settings)),
-        accumulator_(settings_.producer.limits, settings_.producer.partitioning,
+  static Result<std::unique_ptr<ProducerBody>> open(const Config& config, const Runtime* runtime);
+  ProducerBody(client::ProducerOptions options, std::unique_ptr<Loop> loop)
+      : options_(std::move(options)),
+        accumulator_(options_.limits, options_.partitioning,
                      static_cast<std::uint64_t>(io::read_monotonic().nanoseconds),
                      {.now = io::read_monotonic, .on_progress = [this] { notify_progress(); }}),
         loop_(std::move(loop)) {
-    loop_->call([this] { core_ = std::make_unique<Core>(loop_->reactor(), settings_, accumulator_); });
+    loop_->call([this] { core_ = std::make_unique<client::Producer>(loop_->cluster(), options_, accumulator_); });
   }
-  ~ProducerBody() { close(forever); }
+  ~ProducerBody() {
+    close(forever);
+    destroy_core();  // close() does nothing in a callback of another client of the runtime
+  }
   ProducerBody(const ProducerBody&) = delete;
   ProducerBody& operator=(const ProducerBody&) = delete;
 
@@ -85,15 +91,7 @@ class ProducerBody {
   bool is_loop() const { return loop_->is_current(); }
 
  private:
-  // What lives on the loop.
-  struct Core {
-    Core(io::Reactor& reactor, const ProducerSettings& settings, client::RecordAccumulator& accumulator)
-        : cluster(reactor, settings.cluster), producer(cluster, settings.producer, accumulator) {}
-
-    client::Cluster cluster;
-    client::Producer producer;
-  };
-
+  void destroy_core();
   Result<void> append(const Record& record, const records::NewRecord& encoded, DeliveryCallback* callback);
   Result<void> check_transactions();
   // Runs `task(producer)` on the loop and waits for it.
@@ -104,6 +102,7 @@ class ProducerBody {
   template <class Condition>
   bool wait_for_progress(Milliseconds limit, Condition condition) {
     constexpr Milliseconds longest = std::chrono::hours(24 * 365);  // nanoseconds must not overflow
+    const BlockingScope blocking;
     std::unique_lock lock(progress_mutex_);
     return progress_.wait_for(lock, std::min(limit, longest), condition);
   }
@@ -112,24 +111,24 @@ class ProducerBody {
     progress_.notify_all();
   }
   void wake_producer() {
-    loop_->reactor().post([this] {
-      if (core_ != nullptr) core_->producer.wake();
+    loop_->post([this] {
+      if (core_ != nullptr) core_->wake();
     });
   }
 
-  ProducerSettings settings_;
+  client::ProducerOptions options_;
   std::mutex progress_mutex_;
   std::condition_variable progress_;
   client::RecordAccumulator accumulator_;
-  std::unique_ptr<Core> core_;   // read on the loop, or with core_used_ held
-  std::shared_mutex core_used_;  // shared during a call, exclusive for closing
+  std::unique_ptr<client::Producer> core_;  // read on the loop, or with core_used_ held
+  std::shared_mutex core_used_;             // shared during a call, exclusive for closing
   std::atomic<bool> in_transaction_ = false;
   std::atomic<bool> ending_ = false;  // during end_transaction()
   std::unique_ptr<Loop> loop_;        // last: its thread uses all of the above
 };
 
 Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
-  if (!settings_.producer.transactions.id.empty() && !in_transaction_)
+  if (!options_.transactions.id.empty() && !in_transaction_)
     return error_of(Error::Kind::config, "With a transactional.id, records need a transaction: begin_transaction()");
   // Other threads could delay the end forever. Delivery callbacks may add records until all are delivered.
   if (ending_ && !is_loop()) return error_of(Error::Kind::config, transaction_ending);
@@ -173,7 +172,7 @@ Result<void> ProducerBody::append(const Record& record, const records::NewRecord
             Error{.kind = Error::Kind::config,
                   .code = api::wire_code(api::ErrorCode::message_too_large),
                   .text = fmt::format("The record has {} bytes when serialized, and max.request.size is {}",
-                                      client::serialized_size(encoded), settings_.producer.limits.record_bytes_max)});
+                                      client::serialized_size(encoded), options_.limits.record_bytes_max)});
       case Appended::sealed:
         return error_of(Error::Kind::config, transaction_ending);
       case Appended::closed:
@@ -197,10 +196,10 @@ Result<void> ProducerBody::wait_for_memory(std::size_t bytes) {
     wake_producer();  // lingering batches are sent now
     return false;
   };
-  if (!is_loop() && wait_for_progress(Milliseconds(settings_.producer.block_max.ms()), has_memory)) return {};
+  if (!is_loop() && wait_for_progress(Milliseconds(options_.block_max.ms()), has_memory)) return {};
   return error_of(Error::Kind::timed_out,
                   fmt::format("buffer.memory ({} bytes) is full of records that are not delivered yet",
-                              settings_.producer.limits.memory_bytes));
+                              options_.limits.memory_bytes));
 }
 
 Result<void> ProducerBody::flush(Milliseconds limit) {
@@ -213,7 +212,7 @@ Result<void> ProducerBody::flush(Milliseconds limit) {
 }
 
 Result<void> ProducerBody::check_transactions() {
-  if (settings_.producer.transactions.id.empty())
+  if (options_.transactions.id.empty())
     return error_of(Error::Kind::config, "Transactions need a name for the producer: set transactional.id");
   if (is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: end transactions elsewhere");
   return {};
@@ -223,12 +222,11 @@ template <class Task>
 Result<void> ProducerBody::ask(std::string_view what, Task task) {
   const std::shared_lock lock(core_used_);
   if (core_ == nullptr) return error_of(Error::Kind::closed, "The producer is closed");
-  const client::ClientResult<void> answer = loop_->wait(task(core_->producer));
+  const client::ClientResult<void> answer = loop_->wait(task(*core_));
   if (answer) return {};
   Error error = failed(answer.error(), what);
   if (error.kind == Error::Kind::fenced)
-    error.text = fmt::format("{}: another producer has taken over transactional.id={}", what,
-                             settings_.producer.transactions.id);
+    error.text = fmt::format("{}: another producer has taken over transactional.id={}", what, options_.transactions.id);
   return std::unexpected(std::move(error));
 }
 
@@ -280,8 +278,23 @@ void ProducerBody::close(Milliseconds limit) {
   accumulator_.close();
   // What is late ends as closed.
   [[maybe_unused]] const Result<void> flushed = flush(limit);
+  destroy_core();
+}
+
+void ProducerBody::destroy_core() {
+  const BlockingScope blocking;
   const std::lock_guard lock(core_used_);
-  loop_->call([this] { core_.reset(); });
+  if (core_ == nullptr) return;
+  loop_->call([this] {
+    core_.reset();
+    loop_->cluster().disconnect();
+  });
+}
+
+Result<std::unique_ptr<ProducerBody>> ProducerBody::open(const Config& config, const Runtime* runtime) {
+  HW_ASSIGN(ProducerSettings settings, read_producer_settings(config));
+  HW_ASSIGN(auto loop, Loop::attach(std::move(settings.cluster), runtime));
+  return std::make_unique<ProducerBody>(std::move(settings.producer), std::move(loop));
 }
 
 Producer::Producer(std::unique_ptr<ProducerBody> body) : body_(std::move(body)) {}
@@ -290,11 +303,13 @@ Producer& Producer::operator=(Producer&&) noexcept = default;
 Producer::~Producer() = default;
 
 Result<Producer> Producer::open(const Config& config) {
-  Result<ProducerSettings> settings = read_producer_settings(config);
-  if (!settings) return std::unexpected(settings.error());
-  Result<std::unique_ptr<Loop>> loop = Loop::start();
-  if (!loop) return std::unexpected(loop.error());
-  return Producer(std::make_unique<ProducerBody>(std::move(*settings), std::move(*loop)));
+  HW_ASSIGN(auto body, ProducerBody::open(config, nullptr));
+  return Producer(std::move(body));
+}
+
+Result<Producer> Producer::open(const Config& config, const Runtime& runtime) {
+  HW_ASSIGN(auto body, ProducerBody::open(config, &runtime));
+  return Producer(std::move(body));
 }
 
 Result<void> Producer::send(const Record& record, OnDelivery done) { return body_->send(record, std::move(done)); }
@@ -308,6 +323,7 @@ Result<Delivered> Producer::deliver(const Record& record) {
     done.release();
   });
   if (!taken) return std::unexpected(taken.error());
+  const BlockingScope blocking;
   done.acquire();
   return result;
 }

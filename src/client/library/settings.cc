@@ -1,7 +1,10 @@
 #include "client/library/settings.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -73,8 +76,31 @@ class Reader : public client::SettingReader {
   std::string sentence_;
 };
 
+// Changes when the file is replaced, so that a client with a renewed certificate does not use the former one.
+std::string file_version(std::string_view path) {
+  if (path.starts_with("file:")) path.remove_prefix(5);
+  struct stat file{};
+  if (::stat(std::string(path).c_str(), &file) != 0) return {};
+  return fmt::format("{} {} {}.{}", file.st_ino, file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
+}
+
+// The settings that decide where a connection leads, whose it is, and how long it is kept.
+std::string identity_of(const Properties& settings) {
+  constexpr std::array prefixes{"bootstrap.", "security.",    "ssl.",       "sasl.",
+                                "socket.",    "connections.", "reconnect.", "metadata.recovery."};
+  std::string identity;
+  for (const auto& [key, value] : settings) {
+    if (std::ranges::none_of(prefixes, [&](const char* prefix) { return key.starts_with(prefix); })) continue;
+    const bool is_file = key.ends_with(".location") || key.ends_with(".file") || value.starts_with("file:");
+    identity +=
+        fmt::format("{}:{}={}:{} {}\n", key.size(), key, value.size(), value, is_file ? file_version(value) : "");
+  }
+  return identity;
+}
+
 client::ClusterOptions read_cluster(Reader& reader) {
   client::ClusterOptions cluster;
+  cluster.identity = identity_of(reader.all());
   const std::string servers = reader.text("bootstrap.servers", "");
   for (const std::string& one : reader.list("bootstrap.servers")) {
     const std::optional<io::Address> address = client::parse_server(one);

@@ -1,4 +1,4 @@
-// The public share consumer: client::ShareConsumer on a thread of its own.
+// The public share consumer: client::ShareConsumer on a loop.
 #include "client/share/share_consumer.h"
 
 #include <highwater/share_consumer.h>
@@ -10,6 +10,7 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/share_settings.h"
+#include "foundation/base/try.h"
 
 namespace highwater::kafka {
 namespace {
@@ -42,11 +43,13 @@ AcquiredRecords::~AcquiredRecords() = default;
 
 class ShareConsumerBody {
  public:
+  static Result<std::unique_ptr<ShareConsumerBody>> open(const Config& config, OnAcknowledged listener,
+                                                         const Runtime* runtime);
   ShareConsumerBody(const ShareSettings& settings, OnAcknowledged listener, std::unique_ptr<Loop> loop)
       : listener_(std::move(listener)), loop_(std::move(loop)) {
     loop_->call([&] {
-      core_ = std::make_unique<Core>(loop_->reactor(), settings);
-      if (listener_) core_->consumer.on_acknowledged([this](const auto& result) { keep(result); });
+      consumer_ = std::make_unique<client::ShareConsumer>(loop_->cluster(), settings.consumer);
+      if (listener_) consumer_->on_acknowledged([this](const auto& result) { keep(result); });
     });
   }
   ~ShareConsumerBody() { [[maybe_unused]] const Result<void> closed = close(); }
@@ -57,8 +60,8 @@ class ShareConsumerBody {
   template <class Work>
   Result<void> call(Work work) {
     const std::lock_guard lock(turn_);
-    if (core_ == nullptr) return closed_error();
-    loop_->call([&] { work(core_->consumer); });
+    if (consumer_ == nullptr) return closed_error();
+    loop_->call([&] { work(*consumer_); });
     return {};
   }
 
@@ -66,8 +69,8 @@ class ShareConsumerBody {
   template <class T, class Start>
   Result<T> run(Start start) {
     const std::lock_guard lock(turn_);
-    if (core_ == nullptr) return closed_error();
-    Result<T> result(std::in_place, loop_->wait(start(core_->consumer)));
+    if (consumer_ == nullptr) return closed_error();
+    Result<T> result(std::in_place, loop_->wait(start(*consumer_)));
     call_listener();
     return result;
   }
@@ -87,8 +90,8 @@ class ShareConsumerBody {
   // Without a thread switch for each record: between calls, the loop does not touch the deliveries.
   Result<void> acknowledge(const client::GroupPartition& partition, Offset offset, client::AcknowledgeType type) {
     const std::lock_guard lock(turn_);
-    if (core_ == nullptr) return closed_error();
-    return to_program(core_->consumer.acknowledge(partition, offset, type));
+    if (consumer_ == nullptr) return closed_error();
+    return to_program(consumer_->acknowledge(partition, offset, type));
   }
 
   Result<void> commit_async() {
@@ -99,8 +102,8 @@ class ShareConsumerBody {
   }
 
   void wakeup() {
-    loop_->reactor().post([this] {
-      if (core_ != nullptr) core_->consumer.wakeup();
+    loop_->post([this] {
+      if (consumer_ != nullptr) consumer_->wakeup();
     });
   }
 
@@ -114,20 +117,15 @@ class ShareConsumerBody {
     wakeup();
     const Result<void> left = unsubscribe();
     const std::lock_guard lock(turn_);
-    if (core_ == nullptr) return {};
-    loop_->call([this] { core_.reset(); });
+    if (consumer_ == nullptr) return {};
+    loop_->call([this] {
+      consumer_.reset();
+      loop_->cluster().disconnect();
+    });
     return left;
   }
 
  private:
-  struct Core {
-    Core(io::Reactor& reactor, const ShareSettings& settings)
-        : cluster(reactor, settings.cluster), consumer(cluster, settings.consumer) {}
-
-    client::Cluster cluster;
-    client::ShareConsumer consumer;
-  };
-
   static std::unexpected<Error> closed_error() { return error_of(Error::Kind::closed, "The share consumer is closed"); }
 
   void keep(const client::AcknowledgementResult& result) {
@@ -152,8 +150,8 @@ class ShareConsumerBody {
   std::mutex turn_;  // held by every call but wakeup()
   std::mutex results_mutex_;
   std::vector<client::AcknowledgementResult> results_;
-  std::unique_ptr<Core> core_;  // lives on the loop
-  std::unique_ptr<Loop> loop_;  // last: its thread uses all of the above
+  std::unique_ptr<client::ShareConsumer> consumer_;  // lives on the loop
+  std::unique_ptr<Loop> loop_;                       // last: its thread uses all of the above
 };
 
 ShareConsumer::ShareConsumer(std::unique_ptr<ShareConsumerBody> body) : body_(std::move(body)) {}
@@ -161,12 +159,21 @@ ShareConsumer::ShareConsumer(ShareConsumer&&) noexcept = default;
 ShareConsumer& ShareConsumer::operator=(ShareConsumer&&) noexcept = default;
 ShareConsumer::~ShareConsumer() = default;
 
+Result<std::unique_ptr<ShareConsumerBody>> ShareConsumerBody::open(const Config& config, OnAcknowledged listener,
+                                                                   const Runtime* runtime) {
+  HW_ASSIGN(ShareSettings settings, read_share_settings(config));
+  HW_ASSIGN(auto loop, Loop::attach(std::move(settings.cluster), runtime));
+  return std::make_unique<ShareConsumerBody>(settings, std::move(listener), std::move(loop));
+}
+
 Result<ShareConsumer> ShareConsumer::open(const Config& config, OnAcknowledged listener) {
-  const Result<ShareSettings> settings = read_share_settings(config);
-  if (!settings) return std::unexpected(settings.error());
-  Result<std::unique_ptr<Loop>> loop = Loop::start();
-  if (!loop) return std::unexpected(loop.error());
-  return ShareConsumer(std::make_unique<ShareConsumerBody>(*settings, std::move(listener), std::move(*loop)));
+  HW_ASSIGN(auto body, ShareConsumerBody::open(config, std::move(listener), nullptr));
+  return ShareConsumer(std::move(body));
+}
+
+Result<ShareConsumer> ShareConsumer::open(const Config& config, const Runtime& runtime, OnAcknowledged listener) {
+  HW_ASSIGN(auto body, ShareConsumerBody::open(config, std::move(listener), &runtime));
+  return ShareConsumer(std::move(body));
 }
 
 Result<void> ShareConsumer::subscribe(const std::vector<std::string>& topics) {

@@ -1,0 +1,112 @@
+#include "client/library/runtime_body.h"
+
+#include <fmt/format.h>
+#include <sched.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/library/errors.h"
+#include "client/library/task_pool.h"
+#include "foundation/base/try.h"
+#include "io/linux/resolver.h"
+#include "io/linux/start_thread.h"
+
+namespace highwater::kafka {
+namespace {
+
+constexpr std::size_t event_loops_max = 64;
+constexpr std::size_t default_event_loops_max = 8;
+constexpr std::size_t pool_threads_max = 65'536;
+
+std::size_t usable_cores() {
+  cpu_set_t set;
+  return sched_getaffinity(0, sizeof set, &set) == 0 ? static_cast<std::size_t>(std::max(CPU_COUNT(&set), 1)) : 1;
+}
+
+std::unexpected<Error> no_thread_left() {
+  return error_of(Error::Kind::config, "There is no thread for the client: raise the limit of processes (ulimit -u)");
+}
+
+Result<void> check_options(const RuntimeOptions& options) {
+  if (options.event_loops > event_loops_max)
+    return error_of(Error::Kind::config, fmt::format("A runtime has at most {} event_loops", event_loops_max));
+  if (options.max_threads == 0 || options.max_threads > pool_threads_max)
+    return error_of(Error::Kind::config, fmt::format("A runtime's max_threads is from 1 to {}", pool_threads_max));
+  if (options.active_threads > options.max_threads)
+    return error_of(Error::Kind::config, "A runtime's active_threads is at most its max_threads");
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<io::ReactorThread>> start_event_loop(std::shared_ptr<io::Resolver> resolver) {
+  // Nothing here reads or writes files.
+  auto reactor = io::make_linux_reactor({.file_engine = io::FileEngineKind::thread});
+  if (!reactor) return error_of(Error::Kind::config, reactor.error().text);
+  if (resolver != nullptr) io::set_resolver(**reactor, std::move(resolver));
+  auto thread = io::ReactorThread::start(std::move(*reactor), "hw-client");
+  if (thread == nullptr) return no_thread_left();
+  return thread;
+}
+
+std::shared_ptr<client::SharedCluster> SharedLoop::cluster_for(const client::ClusterOptions& options) {
+  if (options.identity.empty()) return nullptr;
+  std::weak_ptr<client::SharedCluster>& entry = clusters[options.identity];
+  std::shared_ptr<client::SharedCluster> shared = entry.lock();
+  if (shared == nullptr) entry = shared = client::share_cluster(thread->reactor(), options);
+  return shared;
+}
+
+void SharedLoop::forget_unused_clusters() {
+  std::erase_if(clusters, [](const auto& each) { return each.second.expired(); });
+}
+
+Result<std::shared_ptr<RuntimeBody>> RuntimeBody::start(const RuntimeOptions& options) {
+  HW_TRY(check_options(options));
+  const std::size_t cores = usable_cores();
+  const std::size_t loops = options.event_loops != 0 ? options.event_loops : std::min(cores, default_event_loops_max);
+  const std::size_t active = options.active_threads != 0 ? options.active_threads : std::max<std::size_t>(cores, 2);
+  std::shared_ptr<RuntimeBody> body(new RuntimeBody(loops), destroy);
+  const auto resolver = std::make_shared<io::Resolver>();
+  for (SharedLoop& loop : body->loops_) {
+    HW_ASSIGN(loop.thread, start_event_loop(resolver));
+  }
+  body->pool_ =
+      TaskPool::start({.active_threads = std::min(active, options.max_threads), .max_threads = options.max_threads});
+  if (body->pool_ == nullptr) return no_thread_left();
+  return body;
+}
+
+RuntimeBody::~RuntimeBody() {
+  if (pool_ != nullptr) pool_->shut_down();
+}
+
+// A thread cannot join itself, so another one does. If there is none left, the idle threads remain.
+void RuntimeBody::destroy(RuntimeBody* body) {
+  const auto delete_body = [](void* unused) -> void* {
+    delete static_cast<RuntimeBody*>(unused);
+    return nullptr;
+  };
+  if (body->pool_ == nullptr || (!body->is_on_a_loop() && !body->pool_->is_own_thread())) {
+    delete_body(body);
+  } else if (pthread_t thread{}; io::start_thread(thread, delete_body, body)) {
+    pthread_detach(thread);
+  }
+}
+
+SharedLoop& RuntimeBody::least_used_loop() {
+  return *std::ranges::min_element(loops_, {}, [](const SharedLoop& loop) { return loop.clients.load(); });
+}
+
+bool RuntimeBody::is_on_a_loop() const {
+  return std::ranges::any_of(loops_, [](const SharedLoop& loop) { return loop.thread->is_current(); });
+}
+
+std::size_t RuntimeBody::clients() const {
+  std::size_t count = 0;
+  for (const SharedLoop& loop : loops_) count += loop.clients;
+  return count;
+}
+
+}  // namespace highwater::kafka
