@@ -14,6 +14,7 @@
 #include <shared_mutex>
 #include <utility>
 
+#include "client/library/bulk_sender.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
@@ -81,6 +82,7 @@ class ProducerBody {
   ProducerBody& operator=(const ProducerBody&) = delete;
 
   Result<void> send(const Record& record, OnDelivery done);
+  void send_all(std::span<const Record> records, BadRecord policy, std::function<void(Deliveries)> done);
   Result<void> flush(Milliseconds limit);
   std::size_t waiting() const { return accumulator_.incomplete_records(); }
   void close(Milliseconds limit);
@@ -122,6 +124,7 @@ class ProducerBody {
   client::RecordAccumulator accumulator_;
   std::unique_ptr<client::Producer> core_;  // read on the loop, or with core_used_ held
   std::shared_mutex core_used_;             // shared during a call, exclusive for closing
+  std::unique_ptr<BulkSender> bulk_;        // on the loop; uses core_
   std::atomic<bool> in_transaction_ = false;
   std::atomic<bool> ending_ = false;  // during end_transaction()
   std::unique_ptr<Loop> loop_;        // last: its thread uses all of the above
@@ -141,6 +144,21 @@ Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
   DeliveryCallback callback{std::move(done)};
   return append(record, {timestamp, nullable(record.key), nullable(record.value), headers},
                 callback.done ? &callback : nullptr);
+}
+
+void ProducerBody::send_all(std::span<const Record> records, BadRecord policy, std::function<void(Deliveries)> done) {
+  auto call = std::make_shared<BulkSend>(records, policy, std::move(done));
+  if (records.empty()) return call->report({});
+  if (!options_.transactions.id.empty())
+    return call->report(error_of(Error::Kind::config, "send_all() is not for transactions: use send()"));
+  if (!std::ranges::all_of(records, [&](const Record& record) { return record.topic == records.front().topic; }))
+    return call->report(error_of(Error::Kind::config, "send_all() takes the records of one topic"));
+  loop_->post([this, call = std::move(call)] {
+    if (core_ == nullptr) return;
+    if (bulk_ == nullptr)
+      bulk_ = std::make_unique<BulkSender>(loop_->cluster(), *core_, std::bind_front(&ProducerBody::send, this));
+    bulk_->start(call);
+  });
 }
 
 Result<void> ProducerBody::append(const Record& record, const records::NewRecord& encoded, DeliveryCallback* callback) {
@@ -286,6 +304,7 @@ void ProducerBody::destroy_core() {
   const std::lock_guard lock(core_used_);
   if (core_ == nullptr) return;
   loop_->call([this] {
+    bulk_.reset();
     core_.reset();
     loop_->cluster().disconnect();
   });
@@ -313,6 +332,10 @@ Result<Producer> Producer::open(const Config& config, const Runtime& runtime) {
 }
 
 Result<void> Producer::send(const Record& record, OnDelivery done) { return body_->send(record, std::move(done)); }
+
+void Producer::send_all(std::span<const Record> records, BadRecord policy, std::function<void(Deliveries)> done) {
+  body_->send_all(records, policy, std::move(done));
+}
 
 Result<Delivered> Producer::deliver(const Record& record) {
   if (body_->is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: use send()");
