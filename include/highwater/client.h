@@ -292,7 +292,7 @@ using OnTopicEvent = std::function<Result<void>(const TopicEvent&)>;
 //   isolation.level         read_committed leaves out what transactions did not commit (read_uncommitted)
 //   client.rack             brokers may then name a replica nearby to read from
 //   fetch.min.bytes (1), fetch.max.bytes (52428800), max.partition.fetch.bytes (1048576)
-//   fetch.max.wait.ms       500. If it is not set and fetch.min.bytes is 1, it grows while no records come
+//   fetch.max.wait.ms       500. If it is not set and fetch.min.bytes is 1: 100, growing while no records come
 //
 // With enable.auto.commit, a record counts as done when poll() is called again: what a program was working on when it
 // died, another member gets once more.
@@ -335,8 +335,9 @@ class Consumer {
   // What keeps records from coming at the moment; nothing when all is well.
   std::optional<Error> trouble() const;
   // For a program that does not wait in poll(). After a poll() without records, `ready` is called as soon as another
-  // one has records, a callback or an error to deliver, or trouble() has changed; also once when it is set. Until then,
-  // max.poll.interval.ms does not run. It is called on any thread, and must neither wait nor use the consumer.
+  // one has records, a callback or an error to deliver, would advance a position or first know lag(), or trouble() has
+  // changed; also once when it is set. Until then, max.poll.interval.ms does not run. It is called on any thread, and
+  // must neither wait nor use the consumer.
   void on_ready(std::function<void()> ready);
   // Set it before subscribe() or assign().
   void on_topic_event(OnTopicEvent listener);

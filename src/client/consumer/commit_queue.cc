@@ -14,7 +14,7 @@ CommitQueue::CommitQueue(GroupCoordinator& coordinator, Owner& owner, Duration b
       sender_(reactor_->ready()) {}
 
 io::Future<ConsumerResult<void>> CommitQueue::commit(OffsetsToCommit offsets, Instant deadline,
-                                                     UnknownTopic unknown_topic) {
+                                                     UnknownTopic unknown_topic, std::optional<ConsumerError> refusal) {
   auto [promise, future] = reactor_->make_future<ConsumerResult<void>>();
   if (pending_.size() >= pending_max && !offsets.empty()) {
     promise.complete(std::unexpected(ConsumerError::of(ClientError::of(link::LinkError::busy), "Committing offsets")));
@@ -22,6 +22,7 @@ io::Future<ConsumerResult<void>> CommitQueue::commit(OffsetsToCommit offsets, In
     pending_.push_back({.remaining = std::move(offsets),
                         .deadline = deadline,
                         .unknown_topic = unknown_topic,
+                        .refusal = std::move(refusal),
                         .promise = std::move(promise)});
     if (sender_.size() == 0) sender_.spawn(run());
   }
@@ -56,12 +57,14 @@ io::Task<bool> CommitQueue::send() {
       const GroupPartition& partition = entry.first;
       const ClientError error = codes ? ClientError::of(codes->at(partition)) : codes.error();
       const ErrorAction action = classify(api::ApiKey::offset_commit, error);
-      if (action == ErrorAction::none) {
-        owner_->on_committed(partition, merged.at(partition).offset);
+      const bool is_unknown =
+          error.is(api::ErrorCode::unknown_topic_or_partition) || error.is(api::ErrorCode::unknown_topic_id);
+      // A deletion removes the topic's offsets, so the result is the same as if the commit had come first.
+      if (action == ErrorAction::none || (is_unknown && owner_->confirm_deletion(partition, merged.at(partition)))) {
+        owner_->on_committed(partition, merged.at(partition));
         return true;
       }
-      if (commit.unknown_topic == UnknownTopic::skip && error.is(api::ErrorCode::unknown_topic_or_partition))
-        return true;
+      if (commit.unknown_topic == UnknownTopic::skip && is_unknown) return true;
       const bool may_retry =
           is_retriable(action) || (action == ErrorAction::rejoin && owner_->may_retry_commit(partition, identity));
       if (may_retry && reactor_->now() < commit.deadline) return false;
@@ -77,6 +80,7 @@ void CommitQueue::complete_finished() {
   for (; !pending_.empty() && pending_.front().remaining.empty(); pending_.pop_front()) {
     Commit& commit = pending_.front();
     ConsumerResult<void> result;
+    if (commit.refusal) result = std::unexpected(*commit.refusal);
     if (commit.error)
       result = std::unexpected(
           ConsumerError::of(*commit.error, fmt::format("Committing offsets of group '{}'", coordinator_->group())));

@@ -23,7 +23,10 @@ class CommitQueue {
     virtual MemberIdentity identity() const = 0;
     // Whether a commit that was rejected because of the generation or epoch in `sent_as` may be sent again.
     virtual bool may_retry_commit(const GroupPartition& partition, const MemberIdentity& sent_as) const = 0;
-    virtual void on_committed(const GroupPartition& partition, Offset offset) = 0;
+    // Called when the coordinator does not know the topic. Returns whether the offset's topic is known to be deleted.
+    virtual bool confirm_deletion(const GroupPartition& partition, const OffsetToCommit& offset) = 0;
+    // Also for an offset that was dropped with its topic.
+    virtual void on_committed(const GroupPartition& partition, const OffsetToCommit& offset) = 0;
 
    protected:
     ~Owner() = default;
@@ -33,8 +36,9 @@ class CommitQueue {
   CommitQueue(GroupCoordinator& coordinator, Owner& owner, Duration backoff);
 
   // Futures complete in the order of the calls, so an empty commit waits for all earlier ones. No retry starts after
-  // the deadline.
-  io::Future<ConsumerResult<void>> commit(OffsetsToCommit offsets, Instant deadline, UnknownTopic unknown_topic);
+  // the deadline. With `refusal`, the commit ends with that error although its offsets are sent.
+  io::Future<ConsumerResult<void>> commit(OffsetsToCommit offsets, Instant deadline, UnknownTopic unknown_topic,
+                                          std::optional<ConsumerError> refusal = {});
   // Nothing that is queued now will be sent again.
   void fail_pending(const ClientError& error);
 
@@ -44,6 +48,7 @@ class CommitQueue {
     Instant deadline;
     UnknownTopic unknown_topic;
     std::optional<ClientError> error;
+    std::optional<ConsumerError> refusal;
     io::Promise<ConsumerResult<void>> promise;
   };
 

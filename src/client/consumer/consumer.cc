@@ -26,6 +26,7 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
       fetcher_(cluster, options_.fetch),
       ready_(*reactor_),
       changed_(*reactor_),
+      check_wanted_(*reactor_),
       tasks_(reactor_->ready()) {
   cluster.set_auto_create(auto_create_);
   if (options_.group) {
@@ -41,6 +42,11 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
 Consumer::PollScope::PollScope(Consumer& consumer) : polls_(&consumer.polls_) {
   ++*polls_;
   consumer.buffer_.mark_processed();
+}
+
+void Consumer::set_idle(bool is_idle) {
+  polls_ += 2;  // the interval starts now
+  is_idle_ = is_idle;
 }
 
 io::Task<ConsumerEvent> Consumer::poll(RecordSink& sink, Instant deadline) {
@@ -81,6 +87,11 @@ io::Task<ConsumerEvent> Consumer::take_event() {
   } else if (!errors_.empty()) {
     event = {.kind = Kind::error, .error = std::move(errors_.front())};
     errors_.pop_front();
+  } else if (!notices_.empty()) {
+    event = {.kind = Kind::topic, .topic = std::move(notices_.front())};
+    notices_.erase(notices_.begin());
+  } else if (auto change = buffer_.reached_event()) {
+    event = begin_decision(std::move(*change));
   } else if (auto reached = buffer_.reached_error()) {
     // The position stays, so the error recurs until its cause is gone or the application seeks.
     rewind(reached->first);
@@ -91,6 +102,7 @@ io::Task<ConsumerEvent> Consumer::take_event() {
 }
 
 void Consumer::acknowledge_event() {
+  if (deciding_) decide(Decision::proceed);
   if (!unacknowledged_) return;
   if (unacknowledged_->kind != ConsumerEvent::Kind::assigned) remove_partitions(unacknowledged_->partitions);
   // The member rejoins now. Under its new identity these commits would overwrite those of later owners.
@@ -102,13 +114,16 @@ void Consumer::acknowledge_event() {
 }
 
 void Consumer::publish() {
-  if (!rebalances_.empty() || unacknowledged_ || !errors_.empty() || fatal_error_) {
+  if (!rebalances_.empty() || unacknowledged_ || !errors_.empty() || fatal_error_ || !notices_.empty()) {
     buffer_.block();
   } else {
     buffer_.unblock();
   }
   ready_.notify();
-  if (on_ready_) on_ready_();
+  std::optional<ConsumerError> error = transient_error();
+  const bool has_changed = error != published_error_;
+  published_error_ = std::move(error);
+  if (on_ready_ && (has_changed || buffer_.has_work())) on_ready_();
 }
 
 void Consumer::report(Activity activity, ErrorAction action, ConsumerError error) {
@@ -127,11 +142,13 @@ io::Task<void> Consumer::fetch_loop() {
   for (;;) {
     const auto work = buffer_.is_full() ? Fetcher::Work::lookups_only : Fetcher::Work::all;
     FetchResult result = co_await fetcher_.poll_any(work);
-    if (result.fetched.empty() && result.moved.empty() && result.problems.empty()) continue;
-    transient_errors_.erase(Activity::fetch);
+    const bool is_outdated = !result.empty() || result.has_response;
+    const bool had_error = is_outdated && transient_errors_.erase(Activity::fetch) > 0;
+    if (result.empty() && !result.has_new_metadata && !had_error) continue;
     buffer_.push(std::move(result.fetched));
-    for (const GroupPartition& partition : result.moved) buffer_.push_position(partition, fetcher_.position(partition));
     for (const FetchProblem& problem : result.problems) handle_problem(problem);
+    for (const PositionJump& jump : result.jumps) handle_jump(jump);
+    if (result.has_new_metadata) check_topics();
     publish();
   }
 }
@@ -143,86 +160,17 @@ void Consumer::handle_problem(const FetchProblem& problem) {
   const ConsumerError error = ConsumerError::of(problem.error, std::move(attempted));
   switch (problem.kind) {
     case FetchProblem::Kind::retriable:
-    case FetchProblem::Kind::reset:
       return report(Activity::fetch, ErrorAction::retry, error);
     case FetchProblem::Kind::failed:
+      transient_errors_[Activity::fetch] = error;
       if (partition.topic.empty()) return report(Activity::fetch, ErrorAction::fail, error);
       return buffer_.push_error(partition, error);
     case FetchProblem::Kind::corrupt:
       return buffer_.push_error(partition, corrupt_batch_error(partition, problem.offset));
+    case FetchProblem::Kind::reset:
     case FetchProblem::Kind::truncated:
-      if (options_.fetch.reset != FetchOptions::Reset::none) return;
-      return buffer_.push_error(
-          partition,
-          {.kind = ConsumerError::Kind::truncated,
-           .text = fmt::format(
-               "The log of {} was truncated: it diverges at offset {} from what was read, and auto.offset.reset=none",
-               to_text(partition), problem.offset),
-           .cause = problem.error});
+      return;  // a PositionJump follows
   }
-}
-
-void Consumer::assign(const GroupPartitions& partitions) { add_partitions(partitions); }
-
-void Consumer::add_partitions(const GroupPartitions& partitions) {
-  for (const GroupPartition& partition : partitions)
-    if (!buffer_.contains(partition)) unpositioned_.insert(partition);
-  buffer_.add(partitions);
-  ++assignment_version_;
-  changed_.notify();
-}
-
-void Consumer::remove_partitions(const GroupPartitions& partitions) {
-  buffer_.remove(partitions);
-  for (const GroupPartition& partition : partitions) {
-    fetcher_.unassign(partition.topic, partition.index);
-    paused_.erase(partition);
-    unpositioned_.erase(partition);
-  }
-  transient_errors_.erase(Activity::fetch);
-  resume_fetching();
-}
-
-void Consumer::fetch_from(const GroupPartition& partition, FetchPosition position) {
-  unpositioned_.erase(partition);
-  fetcher_.assign(partition.topic, partition.index, position.offset, position.epoch);
-  if (paused_.contains(partition)) fetcher_.pause(partition.topic, partition.index);
-}
-
-void Consumer::rewind(const GroupPartition& partition) {
-  const FetchPosition position = buffer_.discard(partition);
-  if (!unpositioned_.contains(partition)) fetch_from(partition, position);
-}
-
-ConsumerResult<void> Consumer::check_assigned(const GroupPartitions& partitions) const {
-  for (const GroupPartition& partition : partitions)
-    if (!buffer_.contains(partition))
-      return std::unexpected(ConsumerError::usage(to_text(partition) + " is not assigned to this consumer"));
-  return {};
-}
-
-ConsumerResult<void> Consumer::seek(const GroupPartition& partition, Offset offset) {
-  if (auto assigned = check_assigned({partition}); !assigned) return assigned;
-  if (offset < 0) return std::unexpected(ConsumerError::usage(fmt::format("{} is not an offset", offset)));
-  buffer_.seek(partition, {.offset = offset});
-  fetch_from(partition, {.offset = offset});
-  ready_.notify();
-  return {};
-}
-
-ConsumerResult<void> Consumer::pause(const GroupPartitions& partitions) {
-  if (auto assigned = check_assigned(partitions); !assigned) return assigned;
-  // Its batches would otherwise fill the buffer and stall the other partitions.
-  for (const GroupPartition& partition : partitions)
-    if (paused_.insert(partition).second) rewind(partition);
-  return {};
-}
-
-ConsumerResult<void> Consumer::resume(const GroupPartitions& partitions) {
-  if (auto assigned = check_assigned(partitions); !assigned) return assigned;
-  for (const GroupPartition& partition : partitions)
-    if (paused_.erase(partition) > 0) fetcher_.resume(partition.topic, partition.index);
-  return {};
 }
 
 }  // namespace highwater::client

@@ -22,6 +22,10 @@ struct ConsumerError {
   std::string text;  // for `request` what was attempted, as "Fetching from orders-0"; otherwise a whole sentence
   ClientError cause = {};
 
+  bool operator==(const ConsumerError& other) const {
+    return kind == other.kind && text == other.text && code_of(cause) == code_of(other.cause);
+  }
+
   static ConsumerError of(const ClientError& cause, std::string attempted) {
     return {.text = std::move(attempted), .cause = cause};
   }

@@ -1,12 +1,16 @@
 // A consumer's offsets: initial positions, commits, and lookups on behalf of the application.
 #include <fmt/format.h>
 
+#include <iterator>
 #include <utility>
 
 #include "client/consumer/consumer.h"
 
 namespace highwater::client {
 namespace {
+
+// Without a member, an offset expires unless it is committed again (offsets.retention.minutes).
+constexpr Duration recommit_interval = Duration::from_seconds(300);
 
 std::unexpected<ConsumerError> no_group_error() {
   return std::unexpected(ConsumerError::usage("Committed offsets belong to a group: set group.id"));
@@ -18,53 +22,73 @@ ConsumerError offset_fetch_error(const ClientError& error, const std::string& gr
 
 }  // namespace
 
+ConsumerError outdated_offset_error(const GroupPartition& partition, Offset offset) {
+  return ConsumerError::of(
+      ClientError::of(api::ErrorCode::unknown_topic_id),
+      fmt::format("Committing offset {} of {}, which was read from a topic that has since been deleted", offset,
+                  to_text(partition)));
+}
+
+GroupPartitions Consumer::partitions_to_position() const {
+  GroupPartitions partitions;
+  for (const auto& [partition, state] : assigned_) {
+    if (state.stage != Stage::unpositioned) continue;
+    const TopicWatch& topic = topics_.at(partition.topic);
+    const Uuid id = buffer_.delivered(partition).topic_id;
+    const bool is_verified = topic.id().is_zero() || id == topic.id() || topic.is_replaced(id);
+    if (topic.is_settled() && topic.has_partition(partition.index) && is_verified) partitions.insert(partition);
+  }
+  return partitions;
+}
+
 io::Task<void> Consumer::position_loop() {
   for (;;) {
-    while (unpositioned_.empty()) {
-      transient_errors_.erase(Activity::positions);
+    const GroupPartitions partitions = partitions_to_position();
+    if (partitions.empty()) {
+      if (transient_errors_.erase(Activity::positions) > 0) publish();
       co_await changed_.wait();
+      continue;
     }
-    const GroupPartitions partitions = unpositioned_;
+    TopicIds ids;
+    for (const GroupPartition& partition : partitions) ids[partition.topic] = topics_.at(partition.topic).id();
     const std::uint64_t version = assignment_version_;
     ClientResult<CommittedOffsets> offsets;
-    if (coordinator_ != nullptr) offsets = co_await coordinator_->committed(MemberIdentity(), partitions);
+    if (coordinator_ != nullptr) offsets = co_await coordinator_->committed_by_id(partitions, ids);
     // A partition that went and came back may have had another owner since the request.
     if (version != assignment_version_) continue;
-    for (const GroupPartition& partition : partitions)
-      if (unpositioned_.contains(partition))
-        start_at(partition,
-                 offsets ? (*offsets)[partition] : ClientResult<CommittedOffset>(std::unexpected(offsets.error())));
+    for (const GroupPartition& partition : partitions_to_position()) {
+      if (!partitions.contains(partition) || ids.at(partition.topic) != topics_.at(partition.topic).id()) continue;
+      const auto committed =
+          offsets ? (*offsets)[partition] : ClientResult<CommittedOffset>(std::unexpected(offsets.error()));
+      if (committed) {
+        start_at(partition, *committed);
+      } else {
+        report_lookup_failure(partition, committed.error());
+      }
+    }
     publish();
-    if (!unpositioned_.empty()) co_await back_off();
+    if (!partitions_to_position().empty()) co_await back_off();
   }
 }
 
-// Only a definite "never committed" applies the reset policy. After any error the partition is looked up again.
-void Consumer::start_at(const GroupPartition& partition, const ClientResult<CommittedOffset>& committed) {
-  if (!committed) {
-    const ConsumerError error = offset_fetch_error(committed.error(), coordinator_->group());
-    transient_errors_[Activity::positions] = error;
-    if (!is_retriable(classify(api::ApiKey::offset_fetch, committed.error()))) buffer_.push_error(partition, error);
-  } else if (committed->offset != no_offset) {
-    const FetchPosition position{committed->offset, committed->leader_epoch};
-    buffer_.seek(partition, position);
-    if (member_ != nullptr) buffer_.mark_committed(partition, position.offset);  // see on_committed()
-    fetch_from(partition, position);
-  } else if (options_.fetch.reset == FetchOptions::Reset::none) {
-    buffer_.push_error(
-        partition,
-        {.kind = ConsumerError::Kind::no_offset,
-         .text = to_text(partition) +
-                 " has no committed offset, and auto.offset.reset=none: seek to where reading should begin"});
-  } else {
-    fetch_from(partition, {});
-  }
+// After any error the partition is looked up again.
+void Consumer::report_lookup_failure(const GroupPartition& partition, const ClientError& cause) {
+  const ConsumerError error = offset_fetch_error(cause, coordinator_->group());
+  transient_errors_[Activity::positions] = error;
+  const ErrorAction action = classify(api::ApiKey::offset_fetch, cause);
+  if (action == ErrorAction::refresh_metadata) request_topic_check();
+  if (!is_retriable(action)) buffer_.push_error(partition, error);
 }
 
 io::Task<ConsumerResult<Offset>> Consumer::position(GroupPartition partition) {
   for (const Instant deadline = now() + options_.call_timeout;;) {
     if (const auto assigned = check_assigned({partition}); !assigned) co_return std::unexpected(assigned.error());
     if (const auto offset = buffer_.position(partition); !offset || *offset != no_offset) co_return offset;
+    if (deciding_ && deciding_->partition == partition && deciding_->has_next()) co_return deciding_->next.offset;
+    const Stage stage = assigned_.at(partition).stage;
+    if (stage == Stage::announced || stage == Stage::deciding || stage == Stage::halted)
+      co_return std::unexpected(
+          ConsumerError{.kind = ConsumerError::Kind::no_offset, .text = to_text(partition) + " has no position"});
     if (now() >= deadline) break;
     co_await ready_.wait(deadline);
   }
@@ -73,19 +97,44 @@ io::Task<ConsumerResult<Offset>> Consumer::position(GroupPartition partition) {
       .text = fmt::format("{} has no position after {} ms", to_text(partition), options_.call_timeout.ms())});
 }
 
+FetchPosition Consumer::commit_limit(const GroupPartition& partition) const {
+  FetchPosition position = buffer_.delivered(partition);
+  if (const auto released = released_.find(partition);
+      position.offset == no_offset && released != released_.end() && !released->second.position.topic_id.is_zero())
+    position = released->second.position;
+  // The application may still hold offsets of the deleted topic, and those ahead of the position would skip records.
+  const auto old_end = old_ends_.find(partition);
+  if (old_end == old_ends_.end() || position.offset >= old_end->second) position.offset = INT64_MAX;
+  return position;
+}
+
 io::Future<ConsumerResult<void>> Consumer::commit(OffsetsToCommit offsets) {
   if (commits_ == nullptr) return io::Future<ConsumerResult<void>>::ready(no_group_error());
-  for (auto& [partition, offset] : offsets) {
-    if (offset.leader_epoch == no_epoch) offset.leader_epoch = buffer_.epoch_at(partition, offset.offset);
-    // The next automatic commit would otherwise overwrite this one with an older offset.
-    buffer_.mark_processed(partition, {offset.offset, offset.leader_epoch});
+  std::optional<ConsumerError> refusal;
+  for (auto each = offsets.begin(); each != offsets.end();) {
+    auto& [partition, offset] = *each;
+    const FetchPosition limit =
+        offset.topic_id.is_zero() ? commit_limit(partition) : FetchPosition{INT64_MAX, no_epoch, offset.topic_id};
+    offset.topic_id = limit.topic_id;
+    const bool is_outdated = offset.offset > limit.offset;
+    if (is_outdated) refusal = outdated_offset_error(partition, offset.offset);
+    each = is_outdated ? offsets.erase(each) : std::next(each);
   }
-  return commits_->commit(std::move(offsets), now() + options_.call_timeout, CommitQueue::UnknownTopic::retry);
+  for (auto& [partition, offset] : offsets) {
+    const FetchPosition position = buffer_.delivered(partition);
+    if (offset.leader_epoch == no_epoch && offset.offset == position.offset) offset.leader_epoch = position.epoch;
+    // The next automatic commit would otherwise overwrite this one with an older offset.
+    buffer_.mark_processed(partition, {offset.offset, offset.leader_epoch, offset.topic_id});
+  }
+  ready_.notify();
+  return commits_->commit(std::move(offsets), now() + options_.call_timeout, CommitQueue::UnknownTopic::retry,
+                          std::move(refusal));
 }
 
 io::Task<ConsumerResult<void>> Consumer::auto_commit() {
   if (commits_ == nullptr) co_return ConsumerResult<void>{};
   buffer_.mark_processed();
+  if (member_ == nullptr) buffer_.forget_commits();
   OffsetsToCommit offsets = options_.auto_commit ? buffer_.uncommitted() : OffsetsToCommit();
   // Retrying for a deleted topic would hold up the whole group's rebalance.
   ConsumerResult<void> result =
@@ -94,12 +143,26 @@ io::Task<ConsumerResult<void>> Consumer::auto_commit() {
 }
 
 io::Task<void> Consumer::auto_commit_loop() {
-  for (;;) {
+  for (Instant recommit_at = now() + recommit_interval;;) {
+    while (!buffer_.may_need_commit() && now() < recommit_at) co_await ready_.wait(recommit_at);
     co_await reactor_->sleep_until(now() + options_.auto_commit_interval);
+    if (now() >= recommit_at) {
+      recommit_at = now() + recommit_interval;
+      if (member_ == nullptr) buffer_.forget_commits();
+    }
     // One attempt, since the next interval has newer offsets.
     const ConsumerResult<void> result =
         co_await commits_->commit(buffer_.uncommitted(), now(), CommitQueue::UnknownTopic::skip);
-    if (!result) transient_errors_[Activity::commit] = result.error();
+    if (!result) {
+      const api::ErrorCode code = result.error().cause.code;
+      const bool is_denied = code == api::ErrorCode::group_authorization_failed ||
+                             code == api::ErrorCode::topic_authorization_failed ||
+                             code == api::ErrorCode::sasl_authentication_failed;
+      report(Activity::commit, is_denied ? ErrorAction::fail : ErrorAction::retry, result.error());
+    } else {
+      transient_errors_.erase(Activity::commit);
+    }
+    publish();
   }
 }
 
@@ -111,10 +174,20 @@ bool Consumer::may_retry_commit(const GroupPartition& partition, const MemberIde
   return is_stepping_ || current.generation != sent_as.generation;
 }
 
-void Consumer::on_committed(const GroupPartition& partition, Offset offset) {
-  // Without a member, an offset expires unless it is committed again (offsets.retention.minutes).
-  if (member_ != nullptr) buffer_.mark_committed(partition, offset);
-  transient_errors_.erase(Activity::commit);
+bool Consumer::confirm_deletion(const GroupPartition& partition, const OffsetToCommit& offset) {
+  const auto found = topics_.find(partition.topic);
+  if (found == topics_.end() || offset.topic_id.is_zero()) return false;
+  const TopicWatch& topic = found->second;
+  if (topic.state() == TopicWatch::State::missing || topic.is_replaced(offset.topic_id)) return true;
+  // The position at which a partition waits that the new topic lacks.
+  if (topic.was_recreated() && offset.offset == 0 && !topic.has_partition(partition.index)) return true;
+  request_topic_check();
+  return false;
+}
+
+void Consumer::on_committed(const GroupPartition& partition, const OffsetToCommit& offset) {
+  buffer_.mark_committed(partition, {.offset = offset.offset, .topic_id = offset.topic_id});
+  if (transient_errors_.erase(Activity::commit) > 0) publish();
 }
 
 io::Task<ConsumerResult<PartitionOffsets>> Consumer::committed(GroupPartitions partitions) {

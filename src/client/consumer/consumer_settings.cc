@@ -12,6 +12,11 @@ namespace {
 constexpr std::array<std::pair<std::string_view, Isolation>, 2> isolation_levels = {
     {{"read_committed", Isolation::read_committed}, {"read_uncommitted", Isolation::read_uncommitted}}};
 
+// A seek lets a fetch with this wait end by itself, which saves a new connection.
+constexpr std::int32_t first_wait_ms = 100;
+// Also bounds how long a waiting fetch outlives a revoked permission.
+constexpr std::int64_t idle_wait_ms_max = 15'000;
+
 // Zero would make a loop spin, and requests carry timeouts in 32 bits.
 Duration read_interval(SettingReader& reader, std::string_view key, std::int64_t otherwise) {
   return std::clamp(reader.milliseconds(key, otherwise), Duration::from_ms(1), Duration::from_ms(INT32_MAX));
@@ -90,6 +95,11 @@ std::vector<std::string> read_consumer(SettingReader& reader, ConsumerOptions& c
   fetch.rack = reader.text("client.rack", "");
   fetch.min_bytes = reader.int32("fetch.min.bytes", 1);
   fetch.wait_ms_max = reader.int32("fetch.max.wait.ms", 500);
+  if (fetch.min_bytes == 1 && !reader.has("fetch.max.wait.ms")) {
+    const std::int64_t request_timeout_ms = reader.milliseconds("request.timeout.ms", 30'000).ms();
+    fetch.wait_ms_max = first_wait_ms;
+    fetch.idle_wait_ms_max = static_cast<std::int32_t>(std::min(request_timeout_ms / 2, idle_wait_ms_max));
+  }
   fetch.max_bytes = reader.int32("fetch.max.bytes", 50 << 20);
   fetch.partition_bytes_max = reader.int32("max.partition.fetch.bytes", 1 << 20);
   fetch.backoff = read_interval(reader, "retry.backoff.ms", 100);

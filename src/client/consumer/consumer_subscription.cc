@@ -1,17 +1,9 @@
-// Which partitions a consumer reads: the topics that its subscription selects, and its membership in the group.
-#include <fmt/format.h>
-
-#include <algorithm>
+// Which partitions a consumer reads: its subscription or assignment, and its membership in the group.
 #include <utility>
 
 #include "client/consumer/consumer.h"
 
 namespace highwater::client {
-namespace {
-
-constexpr Duration missing_topic_pause_max = Duration::from_seconds(1);
-
-}  // namespace
 
 void Consumer::subscribe(TopicSelection selection) {
   // Looking up a matching topic must not bring it back after its deletion.
@@ -24,7 +16,15 @@ void Consumer::subscribe(TopicSelection selection) {
     polled_at_ = now();
     subscription_->spawn(membership_loop());
   }
-  subscription_->spawn(subscription_loop(std::move(selection)));
+  select(selection.topics);
+  subscription_->spawn(topic_loop(std::move(selection)));
+}
+
+void Consumer::assign(const GroupPartitions& partitions) {
+  add_partitions(partitions);
+  if (subscription_ != nullptr || partitions.empty()) return;
+  subscription_ = std::make_unique<io::TaskGroup>(reactor_->ready());
+  subscription_->spawn(topic_loop({}));
 }
 
 io::Task<ConsumerResult<void>> Consumer::unsubscribe() {
@@ -34,6 +34,12 @@ io::Task<ConsumerResult<void>> Consumer::unsubscribe() {
   // Queued commits would otherwise go out without a member id, and no coordinator would fence them.
   if (commits_ != nullptr) commits_->fail_pending(ClientError::of(api::ErrorCode::unknown_member_id));
   remove_partitions(buffer_.assignment());
+  selected_.clear();
+  topics_.clear();
+  released_.clear();
+  old_ends_.clear();
+  notices_.clear();
+  deciding_.reset();
   rebalances_.clear();
   unacknowledged_.reset();
   errors_.clear();
@@ -62,61 +68,6 @@ void Consumer::request_rebalance() {
   changed_.notify();
 }
 
-io::Task<void> Consumer::subscription_loop(TopicSelection selection) {
-  for (Duration retry_pause = options_.fetch.backoff;;) {
-    auto refresh = selection.pattern ? cluster_->refresh_all() : cluster_->refresh(selection.topics);
-    const ClientResult<void> refreshed = co_await std::move(refresh);
-    transient_errors_.erase(Activity::subscription);
-    if (!refreshed)
-      report(Activity::subscription, classify(api::ApiKey::metadata, refreshed.error()),
-             ConsumerError::of(refreshed.error(), "Looking up the subscribed topics"));
-    const bool is_complete =
-        refreshed && apply_topics(selection.pattern ? matching_topics(*selection.pattern) : selection.topics);
-    const Duration pause = is_complete ? cluster_->options().metadata_age_max : retry_pause;
-    retry_pause = is_complete ? options_.fetch.backoff : std::min(retry_pause * 2, missing_topic_pause_max);
-    co_await reactor_->sleep_until(now() + std::max(pause, options_.fetch.backoff));
-  }
-}
-
-std::vector<std::string> Consumer::matching_topics(const Regex& pattern) {
-  std::vector<std::string> topics;
-  for (const auto& [name, topic] : cluster_->topics()) {
-    if (topic.partitions.empty() || (topic.is_internal && options_.exclude_internal_topics)) continue;
-    const Result<bool> matches = pattern.matches(name);
-    if (!matches)
-      report(Activity::subscription, ErrorAction::fail,
-             ConsumerError::usage(
-                 fmt::format("Matching topic '{}' against the pattern failed: {}", name, matches.error().text)));
-    if (matches && *matches) topics.push_back(name);
-  }
-  return topics;
-}
-
-bool Consumer::apply_topics(const std::vector<std::string>& topics) {
-  bool all_exist = !topics.empty();
-  GroupPartitions partitions;
-  for (const std::string& name : topics) {
-    const TopicFacts* const topic = cluster_->topic(name);
-    const api::ErrorCode code = topic == nullptr ? api::ErrorCode::unknown_topic_or_partition : topic->error;
-    if (code != api::ErrorCode::none) {
-      all_exist = false;
-      report(Activity::subscription, classify(api::ApiKey::metadata, code),
-             ConsumerError::of(ClientError::of(code), fmt::format("Subscribing to topic '{}'", name)));
-    } else if (member_ == nullptr) {
-      for (std::int32_t index = 0; std::cmp_less(index, topic->partitions.size()); ++index)
-        partitions.insert({name, index});
-    }
-  }
-  if (member_ == nullptr) {
-    // Partitions are never removed: without committed offsets, one stale response would lose their positions.
-    add_partitions(partitions);
-  } else if (topics != member_->options().topics) {
-    member_->subscribe(topics);
-    changed_.notify();
-  }
-  return all_exist;
-}
-
 io::Task<void> Consumer::membership_loop() {
   while (member_->options().topics.empty()) co_await changed_.wait();
   for (;;) {
@@ -134,6 +85,7 @@ io::Task<void> Consumer::membership_loop() {
       if (change.error->action == ErrorAction::fatal) fatal_error_ = change.error->error;
       report(Activity::membership, change.error->action, change.error->error);
     }
+    publish();
     if (fatal_error_) co_return;
     co_await wait_for_application();
     // Its last asynchronous commits have to arrive before the partitions are released.
@@ -173,8 +125,9 @@ io::Task<void> Consumer::leave_until_polled() {
 }
 
 bool Consumer::is_polled_in_time() {
+  const bool is_idle = is_idle_;
   const std::uint64_t polls = polls_;
-  if (std::exchange(polls_seen_, polls) != polls || polls % 2 == 1) polled_at_ = now();
+  if (std::exchange(polls_seen_, polls) != polls || polls % 2 == 1 || is_idle) polled_at_ = now();
   return now() <= polled_at_ + member_->options().rebalance_timeout;
 }
 

@@ -2,9 +2,21 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 
 namespace highwater::client {
+namespace {
+
+bool is_same_place(const FetchPosition& one, const FetchPosition& other) {
+  return one.offset == other.offset && one.topic_id == other.topic_id;
+}
+
+OffsetToCommit to_commit(const FetchPosition& position) {
+  return {.offset = position.offset, .leader_epoch = position.epoch, .topic_id = position.topic_id};
+}
+
+}  // namespace
 
 ConsumerError corrupt_batch_error(const GroupPartition& partition, Offset offset) {
   return {.kind = ConsumerError::Kind::corrupt,
@@ -63,17 +75,35 @@ ConsumerResult<Offset> FetchBuffer::position(const GroupPartition& partition) co
   if (found == partitions_.end()) return no_offset;
   const PartitionState& state = found->second;
   if (state.position.offset == no_offset && state.error) return std::unexpected(*state.error);
+  if (state.position.offset == no_offset && state.event && state.event->has_next()) return state.event->next.offset;
   return state.position.offset;
 }
 
-Epoch FetchBuffer::epoch_at(const GroupPartition& partition, Offset offset) const {
+FetchPosition FetchBuffer::delivered(const GroupPartition& partition) const {
   const std::lock_guard lock(mutex_);
   const auto found = partitions_.find(partition);
-  return found != partitions_.end() && found->second.position.offset == offset ? found->second.position.epoch
-                                                                               : no_epoch;
+  return found == partitions_.end() ? FetchPosition() : found->second.position;
+}
+
+void FetchBuffer::adopt_topic_id(const GroupPartition& partition, const Uuid& id) {
+  const std::lock_guard lock(mutex_);
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end() || !found->second.position.topic_id.is_zero()) return;
+  found->second.position.topic_id = id;
+  if (found->second.processed.topic_id.is_zero()) found->second.processed.topic_id = id;
+}
+
+std::optional<std::int64_t> FetchBuffer::lag(const GroupPartition& partition) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return std::nullopt;
+  const PartitionState& state = found->second;
+  if (state.end < 0 || state.position.offset == no_offset) return std::nullopt;
+  return std::max<std::int64_t>(state.end - state.position.offset, 0);
 }
 
 void FetchBuffer::set_position(PartitionState& state, FetchPosition position) {
+  if (state.position.topic_id != position.topic_id) state.end = no_offset;
   state.position = position;
   if (!std::exchange(state.has_moved, true)) moved_.push_back(&state);
 }
@@ -98,15 +128,24 @@ void FetchBuffer::drop_entries(PartitionMap::iterator partition) {
   for (auto entry = entries_.begin(); partition->second.entries > 0;)
     entry = entry->partition == partition ? erase(entry) : std::next(entry);
   partition->second.error.reset();
+  partition->second.event.reset();
 }
 
 void FetchBuffer::push(std::vector<FetchedBatches> fetched) {
   const std::lock_guard lock(mutex_);
   for (FetchedBatches& each : fetched) {
     const auto found = partitions_.find({each.topic, each.partition});
-    if (each.batches.empty() || found == partitions_.end()) continue;
-    if (found->second.position.offset == no_offset) set_position(found->second, {.offset = each.position});
-    const FetchPosition end = position_after(records::BatchView(each.batches.back()));
+    if (found == partitions_.end()) continue;
+    PartitionState& state = found->second;
+    // Brokers without topic ids leave a stored position's id as it is.
+    if (each.topic_id.is_zero()) each.topic_id = state.position.topic_id;
+    const bool is_first = std::exchange(state.end, each.end) == no_offset && each.end != no_offset;
+    if (each.batches.empty()) {
+      // The application may be waiting to learn its lag.
+      if (is_first && state.entries == 0) append({.partition = found, .end = state.position});
+      continue;
+    }
+    const FetchPosition end = position_after(records::BatchView(each.batches.back()), each.topic_id);
     std::size_t bytes = 0;
     for (const ByteView batch : each.batches) bytes += batch.size();
     append({.partition = found, .fetched = std::move(each), .end = end, .bytes = bytes});
@@ -126,7 +165,26 @@ void FetchBuffer::push_error(const GroupPartition& partition, ConsumerError erro
   const auto found = partitions_.find(partition);
   if (found == partitions_.end() || found->second.error) return;
   found->second.error = std::move(error);
-  append({.partition = found, .is_error = true});
+  append({.partition = found, .kind = Entry::Kind::error});
+}
+
+void FetchBuffer::push_event(TopicEvent event) {
+  const std::lock_guard lock(mutex_);
+  const auto found = partitions_.find(event.partition);
+  if (found == partitions_.end()) return;
+  found->second.event = std::move(event);
+  append({.partition = found, .kind = Entry::Kind::event});
+}
+
+bool FetchBuffer::has_work() const {
+  const std::lock_guard lock(mutex_);
+  return blocked_ || !entries_.empty();
+}
+
+std::optional<TopicEvent> FetchBuffer::reached_event() const {
+  const std::lock_guard lock(mutex_);
+  if (entries_.empty() || entries_.front().kind != Entry::Kind::event) return std::nullopt;
+  return entries_.front().partition->second.event;
 }
 
 bool FetchBuffer::is_full() const {
@@ -146,7 +204,7 @@ void FetchBuffer::unblock() {
 
 std::optional<std::pair<GroupPartition, ConsumerError>> FetchBuffer::reached_error() const {
   const std::lock_guard lock(mutex_);
-  if (entries_.empty() || !entries_.front().is_error) return std::nullopt;
+  if (entries_.empty() || entries_.front().kind != Entry::Kind::error) return std::nullopt;
   const auto& [partition, state] = *entries_.front().partition;
   return std::pair(partition, state.error.value_or(ConsumerError{}));
 }
@@ -156,12 +214,12 @@ FetchBuffer::Drained FetchBuffer::drain(RecordSink& sink, std::size_t records_ma
   if (blocked_) return {.has_event = true};
   const bool was_full = bytes_ >= bytes_max;
   Drained drained;
-  while (!entries_.empty() && !entries_.front().is_error) {
+  while (!entries_.empty() && entries_.front().kind == Entry::Kind::batches) {
     drained.advanced = true;
     if (!drain_first(sink, records_max, drained.records)) break;
     erase(entries_.begin());
   }
-  drained.has_event = !entries_.empty() && entries_.front().is_error;
+  drained.has_event = !entries_.empty() && entries_.front().kind != Entry::Kind::batches;
   drained.made_room = was_full && bytes_ < bytes_max;
   return drained;
 }
@@ -174,7 +232,7 @@ bool FetchBuffer::drain_first(RecordSink& sink, std::size_t records_max, std::si
   const auto deliver = [&](const FetchedRecord& record) {
     if (count == records_max || !sink.accept(entry.fetched, record)) return false;
     ++count;
-    set_position(state, {record.record.offset + 1, record.batch.leader_epoch()});
+    set_position(state, {record.record.offset + 1, record.batch.leader_epoch(), entry.end.topic_id});
     return true;
   };
   if (declined_ && !deliver(*declined_)) return false;
@@ -183,7 +241,7 @@ bool FetchBuffer::drain_first(RecordSink& sink, std::size_t records_max, std::si
     const auto record = reader_->next();
     if (!record) {
       state.error = corrupt_batch_error(entry.partition->first, state.position.offset);
-      entry.is_error = true;
+      entry.kind = Entry::Kind::error;
       return false;
     }
     if (!*record) break;
@@ -200,7 +258,8 @@ void FetchBuffer::mark_processed() {
   const std::lock_guard lock(mutex_);
   for (PartitionState* state : moved_) {
     state->has_moved = false;
-    if (state->processed.offset != state->position.offset) state->needs_commit = true;
+    if (state->position.offset != no_offset && !is_same_place(state->processed, state->position))
+      state->needs_commit = true;
     state->processed = state->position;
   }
   moved_.clear();
@@ -211,7 +270,9 @@ void FetchBuffer::mark_processed(const GroupPartition& partition, FetchPosition 
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return;
   PartitionState& state = found->second;
-  const bool advances = end.offset > state.processed.offset && end.offset < state.position.offset;
+  if (end.topic_id != state.position.topic_id) return;
+  const bool is_later = end.offset > state.processed.offset || end.topic_id != state.processed.topic_id;
+  const bool advances = is_later && end.offset < state.position.offset;
   // After a seek the position may also be lower than what was processed.
   if (end.offset < 0 || (!advances && end.offset != state.position.offset)) return;
   state.processed = end;
@@ -222,8 +283,7 @@ OffsetsToCommit FetchBuffer::uncommitted() const {
   const std::lock_guard lock(mutex_);
   OffsetsToCommit offsets;
   for (const auto& [partition, state] : partitions_)
-    if (state.needs_commit)
-      offsets[partition] = {.offset = state.processed.offset, .leader_epoch = state.processed.epoch};
+    if (state.needs_commit) offsets[partition] = to_commit(state.processed);
   return offsets;
 }
 
@@ -231,18 +291,31 @@ OffsetsToCommit FetchBuffer::positions() const {
   const std::lock_guard lock(mutex_);
   OffsetsToCommit offsets;
   for (const auto& [partition, state] : partitions_)
-    if (state.position.offset != no_offset)
-      offsets[partition] = {.offset = state.position.offset, .leader_epoch = state.position.epoch};
+    if (state.position.offset != no_offset) offsets[partition] = to_commit(state.position);
   return offsets;
 }
 
-void FetchBuffer::mark_committed(const GroupPartition& partition, Offset offset) {
+void FetchBuffer::mark_committed(const GroupPartition& partition, FetchPosition position) {
   const std::lock_guard lock(mutex_);
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return;
   PartitionState& state = found->second;
-  if (offset == state.position.offset) state.processed = state.position;
-  if (offset == state.processed.offset) state.needs_commit = false;
+  if (is_same_place(position, state.position)) state.processed = state.position;
+  if (is_same_place(position, state.processed)) state.needs_commit = false;
+}
+
+void FetchBuffer::forget_commits() {
+  const std::lock_guard lock(mutex_);
+  for (auto& [partition, state] : partitions_) state.needs_commit = state.processed.offset != no_offset;
+}
+
+bool FetchBuffer::may_need_commit() const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(partitions_, [](const auto& each) {
+    const PartitionState& state = each.second;
+    return state.needs_commit || state.entries > 0 ||
+           (state.position.offset != no_offset && !is_same_place(state.position, state.processed));
+  });
 }
 
 }  // namespace highwater::client

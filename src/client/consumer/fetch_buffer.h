@@ -16,6 +16,7 @@
 #include "client/consumer/consumer_error.h"
 #include "client/consumer/fetched_records.h"
 #include "client/consumer/group_coordinator.h"
+#include "client/consumer/topic_event.h"
 
 namespace highwater::client {
 
@@ -44,30 +45,39 @@ class FetchBuffer {
   GroupPartitions assignment() const;
   bool contains(const GroupPartition& partition) const;
 
-  // Both drop the partition's buffered batches and its error. discard() returns the position.
+  // Both drop the partition's buffered batches, its error and its event. discard() returns the position.
   void seek(const GroupPartition& partition, FetchPosition position);
   FetchPosition discard(const GroupPartition& partition);
-  // no_offset while it is unknown; the partition's error if that is why.
+  // no_offset while it is unknown; the partition's error if that is why. Before the first position: that of its event.
   ConsumerResult<Offset> position(const GroupPartition& partition) const;
-  // The leader epoch to commit with `offset`; known only for the current position.
-  Epoch epoch_at(const GroupPartition& partition, Offset offset) const;
+  // Just after the last record delivered.
+  FetchPosition delivered(const GroupPartition& partition) const;
+  // Takes effect only if the position has no id yet.
+  void adopt_topic_id(const GroupPartition& partition, const Uuid& id);
+  // The distance from the position to the end that the last fetch reported.
+  std::optional<std::int64_t> lag(const GroupPartition& partition) const;
 
   // These take effect in order, when the application has consumed what was buffered before.
   void push(std::vector<FetchedBatches> fetched);
   void push_position(const GroupPartition& partition, FetchPosition position);
   void push_error(const GroupPartition& partition, ConsumerError error);
+  void push_event(TopicEvent event);
   bool is_full() const;
+  // Whether drain() would deliver records, advance a position or stop at an event.
+  bool has_work() const;
 
   // While blocked, drain() delivers nothing: the application has to handle an event first.
   void block();
   void unblock();
   // The error at which drain() stopped. It stays until seek(), discard() or remove().
   std::optional<std::pair<GroupPartition, ConsumerError>> reached_error() const;
+  // The same for an event.
+  std::optional<TopicEvent> reached_event() const;
 
   struct Drained {
     std::size_t records = 0;
     bool advanced = false;   // also true if only transaction markers or aborted records were passed
-    bool has_event = false;  // blocked, or stopped at an error
+    bool has_event = false;  // blocked, or stopped at an error or an event
     bool made_room = false;  // it was full and no longer is
   };
   Drained drain(RecordSink& sink, std::size_t records_max);
@@ -80,7 +90,11 @@ class FetchBuffer {
   OffsetsToCommit uncommitted() const;
   // All known positions.
   OffsetsToCommit positions() const;
-  void mark_committed(const GroupPartition& partition, Offset offset);
+  void mark_committed(const GroupPartition& partition, FetchPosition position);
+  // Makes uncommitted() return all processed positions.
+  void forget_commits();
+  // False if uncommitted() stays empty until something is pushed or a position is set.
+  bool may_need_commit() const;
 
  private:
   struct PartitionState {
@@ -89,7 +103,9 @@ class FetchBuffer {
     bool has_moved = false;  // listed in moved_
     bool needs_commit = false;
     std::size_t entries = 0;
+    Offset end = no_offset;  // of the topic that `position` names
     std::optional<ConsumerError> error;
+    std::optional<TopicEvent> event;  // its entry is the partition's last, except for an error
   };
   using PartitionMap = std::map<GroupPartition, PartitionState>;
   struct Entry {
@@ -97,7 +113,7 @@ class FetchBuffer {
     FetchedBatches fetched;
     FetchPosition end;
     std::size_t bytes = 0;
-    bool is_error = false;
+    enum class Kind : std::uint8_t { batches, error, event } kind = Kind::batches;
   };
 
   void append(Entry entry);

@@ -10,6 +10,7 @@
 
 #include "foundation/base/ids.h"
 #include "foundation/base/slice.h"
+#include "foundation/base/uuid.h"
 #include "foundation/compress/context_shelf.h"
 #include "protocol/records/record_reader.h"
 
@@ -18,12 +19,13 @@ namespace highwater::client {
 struct FetchPosition {
   Offset offset = no_offset;  // of the next record
   Epoch epoch = no_epoch;     // the leader epoch of the record before it, if known
+  Uuid topic_id = {};         // zero: whichever topic has the name
 
   bool operator==(const FetchPosition&) const = default;
 };
 
-inline FetchPosition position_after(records::BatchView batch) {
-  return {batch.last_offset() + 1, batch.leader_epoch()};
+inline FetchPosition position_after(records::BatchView batch, const Uuid& topic_id) {
+  return {batch.last_offset() + 1, batch.leader_epoch(), topic_id};
 }
 
 // The producer's records from `first_offset` to its next abort marker do not count.
@@ -42,6 +44,8 @@ struct FetchedBatches {
   Slice frame;
   std::vector<ByteView> batches;            // parts of the frame
   std::vector<AbortedTransaction> aborted;  // by offset; only with Isolation::read_committed
+  Offset end = no_offset;                   // of what can be read: the high watermark, or the last stable offset
+  Uuid topic_id = {};                       // of the position
 };
 
 struct FetchedRecord {

@@ -13,9 +13,12 @@ Fetcher::Fetcher(Cluster& cluster, FetchOptions options)
       fetches_(cluster.reactor().ready()) {}
 
 void Fetcher::assign(std::string topic, std::int32_t partition, Offset position, Epoch epoch) {
-  const GroupPartition key{std::move(topic), partition};
-  drop_results(key);
-  assigned_[key] = {.position = {position, epoch}};
+  assign({std::move(topic), partition}, {position, epoch}, options_.reset);
+}
+
+void Fetcher::assign(const GroupPartition& partition, FetchPosition position, FetchOptions::Reset reset) {
+  drop_results(partition);
+  assigned_[partition] = {.position = position, .reset = reset};
   changed_.notify();
 }
 
@@ -30,7 +33,7 @@ void Fetcher::drop_results(const GroupPartition& partition) {
     return fetched.partition == partition.index && fetched.topic == partition.topic;
   });
   std::erase_if(results_.problems, [&](const FetchProblem& problem) { return problem.partition == partition; });
-  results_.moved.erase(partition);
+  std::erase_if(results_.jumps, [&](const PositionJump& each) { return each.partition == partition; });
 }
 
 FetchPosition Fetcher::position(const GroupPartition& partition) const {
@@ -64,7 +67,7 @@ io::Task<FetchResult> Fetcher::poll() {
   // Leaders first, then the positions that depend on them.
   for (int stage = 0; stage < 2 && start_lookups(); ++stage) co_await lookups_.drained();
   start_fetches();
-  if (fetching_.empty()) co_await cluster_->reactor().sleep_until(now() + options_.backoff);
+  if (fetches_.size() == 0) co_await cluster_->reactor().sleep_until(now() + options_.backoff);
   co_await fetches_.drained();
   co_return std::exchange(results_, {});
 }
@@ -72,21 +75,38 @@ io::Task<FetchResult> Fetcher::poll() {
 io::Task<FetchResult> Fetcher::poll_any(Work work) {
   const Instant deadline = start_lookups() ? now() + options_.backoff : Instant::never();
   if (work == Work::all) start_fetches();
-  if (results_.fetched.empty() && results_.problems.empty() && results_.moved.empty()) co_await changed_.wait(deadline);
+  if (results_.empty()) co_await changed_.wait(deadline);
   co_return std::exchange(results_, {});
 }
 
 void Fetcher::start_fetches() {
-  std::set<NodeId> sources;
-  for (const auto& [partition, state] : assigned_) sources.insert(source_of(partition, state));
-  sources.erase(no_node);
-  for (const NodeId node : sources)
-    if (fetching_.insert(node).second) fetches_.spawn(fetch_from(node));
+  std::map<NodeId, bool> has_changed;
+  for (const auto& [partition, state] : assigned_)
+    if (const NodeId node = source_of(partition, state); node != no_node)
+      has_changed[node] |= state.requested_from != node || state.requested_offset != state.position.offset;
+  for (const auto& [node, is_changed] : has_changed) {
+    Source& source = sources_[node];
+    if (is_changed) source.empty_fetches = 0;
+    if (!std::exchange(source.is_fetching, true)) {
+      fetches_.spawn(fetch_from(node));
+    } else if (is_changed && source.long_poll != nullptr) {
+      // A broker reads no further request from a connection while a fetch waits there.
+      source.is_interrupted = true;
+      std::exchange(source.long_poll, nullptr)->close();
+    }
+  }
+}
+
+std::optional<PartitionLeader> Fetcher::leader_of(const GroupPartition& partition, const PartitionState& state) const {
+  const auto leader = cluster_->leader(partition.topic, partition.index);
+  if (!leader || state.position.topic_id.is_zero()) return leader;
+  const Uuid& id = cluster_->topic(partition.topic)->id;
+  return id.is_zero() || id == state.position.topic_id ? leader : std::nullopt;
 }
 
 NodeId Fetcher::source_of(const GroupPartition& partition, const PartitionState& state) const {
   if (state.paused || state.position.offset == no_offset) return no_node;
-  const auto leader = cluster_->leader(partition.topic, partition.index);
+  const auto leader = leader_of(partition, state);
   if (!leader || needs_validation(state, *leader)) return no_node;
   const bool has_replica = state.replica != no_node && state.replica_until > now();
   return has_replica && cluster_->brokers().contains(state.replica) ? state.replica : leader->node;

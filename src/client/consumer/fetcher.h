@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +19,8 @@ namespace highwater::client {
 
 struct FetchOptions {
   std::int32_t wait_ms_max = 500;
+  // If set, the wait grows up to this while fetches stay empty. Such a fetch is interrupted when it is outdated.
+  std::optional<std::int32_t> idle_wait_ms_max = {};
   std::int32_t min_bytes = 1;
   std::int32_t max_bytes = 50 << 20;
   std::int32_t partition_bytes_max = 1 << 20;
@@ -31,7 +33,7 @@ struct FetchOptions {
   bool names_leader_epoch = true;  // false imitates clients before Kafka 2.1, for the simulator
 };
 
-// A condition that fetching ran into. The fetcher keeps trying in every case.
+// A condition that fetching ran into. The fetcher keeps trying, unless a PositionJump says otherwise.
 struct FetchProblem {
   enum class Kind : std::uint8_t {
     retriable,
@@ -46,10 +48,23 @@ struct FetchProblem {
   Offset offset = no_offset;
 };
 
+// A position that was set by the reset policy or a truncation. It follows the partition's batches in the same result.
+struct PositionJump {
+  enum class Cause : std::uint8_t { no_position, before_start, beyond_end, diverged };
+  Cause cause = Cause::no_position;
+  GroupPartition partition;
+  Offset offset = no_offset;  // the invalid position; for `diverged`, where the logs diverge
+  FetchPosition to = {};      // no_offset with Reset::none: the partition is then unassigned
+};
+
 struct FetchResult {
   std::vector<FetchedBatches> fetched;
   std::vector<FetchProblem> problems;
-  GroupPartitions moved;  // whose position was set by a reset or a truncation
+  std::vector<PositionJump> jumps;
+  bool has_new_metadata = false;
+  bool has_response = false;  // a fetch succeeded, perhaps without naming any partition
+
+  bool empty() const { return fetched.empty() && problems.empty() && jumps.empty(); }
 };
 
 class Fetcher {
@@ -61,6 +76,8 @@ class Fetcher {
   // Fetches from `position`; no_offset applies the reset policy. `epoch` is the leader epoch of the record before it.
   // For an assigned partition this is a seek, which drops what was fetched and ends a pause.
   void assign(std::string topic, std::int32_t partition, Offset position, Epoch epoch = no_epoch);
+  // The same with its own reset policy. Nothing is fetched while the topic has another id than the position.
+  void assign(const GroupPartition& partition, FetchPosition position, FetchOptions::Reset reset);
   void unassign(const std::string& topic, std::int32_t partition);
   Offset position(const std::string& topic, std::int32_t partition) const;
   FetchPosition position(const GroupPartition& partition) const;
@@ -81,6 +98,8 @@ class Fetcher {
  private:
   struct PartitionState {
     FetchPosition position;
+    FetchOptions::Reset reset = FetchOptions::Reset::none;  // that of the options once records have been fetched
+    Offset out_of_range = no_offset;                        // the former position, while a new one is looked up
     Epoch validated_in = no_epoch;  // the leader epoch in which the position is known to be valid
     Uuid topic_id;
     // What the fetch session with `requested_from` holds.
@@ -99,10 +118,18 @@ class Fetcher {
     std::map<GroupPartition, Uuid> members;
     std::shared_ptr<link::Channel> channel;  // a session is used only on the connection that created it
   };
+  struct Source {
+    std::int32_t empty_fetches = 0;  // in a row
+    bool is_fetching = false;
+    std::shared_ptr<link::Channel> long_poll;  // set while a fetch waits for longer than wait_ms_max
+    bool is_interrupted = false;
+  };
   using PartitionData = messages::fetch_response_parts::PartitionData;
 
   Instant now() const { return cluster_->reactor().now(); }
   void start_fetches();
+  // Nothing if the metadata is that of another topic with the same name.
+  std::optional<PartitionLeader> leader_of(const GroupPartition& partition, const PartitionState& state) const;
   // no_node if the partition cannot be fetched now.
   NodeId source_of(const GroupPartition& partition, const PartitionState& state) const;
   void report(api::ApiKey api, const GroupPartition& partition, const ClientError& error);
@@ -116,13 +143,16 @@ class Fetcher {
   bool needs_validation(const PartitionState& state, const PartitionLeader& leader) const;
   io::Task<void> refresh_metadata(std::vector<std::string> topics);
   io::Task<void> update_positions(NodeId node, GroupPartitions partitions);
-  io::Task<void> reset_positions(GroupPartitions partitions);
+  io::Task<void> reset_positions(GroupPartitions partitions, FetchOptions::Reset policy);
+  void begin_reset(const GroupPartition& partition, PartitionState& state);
+  void jump(PositionJump jump);
   io::Task<void> validate_positions(NodeId node, GroupPartitions partitions);
 
   // fetcher_requests.cc
   io::Task<void> fetch_from(NodeId node);
   // Returns false after a problem.
   io::Task<bool> exchange(NodeId node);
+  std::int32_t wait_ms_for(const Source& source) const;
   void fill_request(messages::FetchRequest& request, NodeId node, Session& session);
   void handle_response(NodeId node, const messages::FetchResponse& response, const Slice& frame);
   void handle_error(const GroupPartition& partition, PartitionState& state, api::ErrorCode code);
@@ -136,7 +166,7 @@ class Fetcher {
   std::map<GroupPartition, PartitionState> assigned_;
   std::map<NodeId, Session> sessions_;
   FetchResult results_;
-  std::set<NodeId> fetching_;
+  std::map<NodeId, Source> sources_;
   std::uint64_t served_ = 0;
   bool metadata_wanted_ = false;
   // When the next lookup may start; never while one is running.

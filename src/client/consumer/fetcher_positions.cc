@@ -1,5 +1,6 @@
 // What must be known before a partition can be fetched: its leader, and a position that is valid in the leader's log.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "client/consumer/fetcher.h"
@@ -14,7 +15,7 @@ bool Fetcher::start_lookups() {
   if (!topics.empty() && now() >= next_refresh_) lookups_.spawn(refresh_metadata(topics));
   std::map<NodeId, GroupPartitions> by_leader;
   for (auto& [partition, state] : assigned_) {
-    const auto leader = cluster_->leader(partition.topic, partition.index);
+    const auto leader = leader_of(partition, state);
     if (!leader) continue;
     // The epochs of a deleted topic mean nothing in a new topic with the same name.
     const Uuid previous_id = std::exchange(state.topic_id, cluster_->topic(partition.topic)->id);
@@ -30,10 +31,9 @@ bool Fetcher::start_lookups() {
 std::vector<std::string> Fetcher::topics_to_refresh() const {
   std::vector<std::string> topics;
   for (const auto& [partition, state] : assigned_) {
-    const auto& [topic, index] = partition;
+    const std::string& topic = partition.topic;
     if (!topics.empty() && topics.back() == topic) continue;
-    if (metadata_wanted_ || cluster_->metadata_is_stale(topic) || !cluster_->leader(topic, index))
-      topics.push_back(topic);
+    if (metadata_wanted_ || cluster_->metadata_is_stale(topic) || !leader_of(partition, state)) topics.push_back(topic);
   }
   return topics;
 }
@@ -48,6 +48,7 @@ io::Task<void> Fetcher::refresh_metadata(std::vector<std::string> topics) {
   metadata_wanted_ = false;
   const ClientResult<void> refreshed = co_await cluster_->refresh(std::move(topics));
   next_refresh_ = now() + options_.backoff;
+  results_.has_new_metadata = refreshed.has_value();
   changed_.notify();
   if (!refreshed) co_return report(api::ApiKey::metadata, {}, refreshed.error());
   for (const auto& [partition, state] : assigned_)
@@ -57,20 +58,62 @@ io::Task<void> Fetcher::refresh_metadata(std::vector<std::string> topics) {
 
 io::Task<void> Fetcher::update_positions(NodeId node, GroupPartitions partitions) {
   next_update_[node] = Instant::never();
-  GroupPartitions to_reset, to_validate;
-  for (const GroupPartition& partition : partitions)
-    (position(partition).offset == no_offset ? to_reset : to_validate).insert(partition);
+  GroupPartitions to_validate;
+  std::map<FetchOptions::Reset, GroupPartitions> to_reset;
+  for (const GroupPartition& partition : partitions) {
+    const PartitionState& state = assigned_.at(partition);
+    (state.position.offset == no_offset ? to_reset[state.reset] : to_validate).insert(partition);
+  }
   if (!to_validate.empty()) co_await validate_positions(node, std::move(to_validate));
-  if (!to_reset.empty()) co_await reset_positions(std::move(to_reset));
+  for (auto& [policy, each] : to_reset) co_await reset_positions(std::move(each), policy);
   next_update_[node] = now() + options_.backoff;
   changed_.notify();
 }
 
-io::Task<void> Fetcher::reset_positions(GroupPartitions partitions) {
+void Fetcher::begin_reset(const GroupPartition& partition, PartitionState& state) {
+  report({FetchProblem::Kind::reset, partition, ClientError::of(api::ErrorCode::offset_out_of_range),
+          state.position.offset});
+  state.out_of_range = state.position.offset;
+  state.position = {.topic_id = state.position.topic_id};
+}
+
+void Fetcher::jump(PositionJump jump) {
+  if (jump.to.offset == no_offset) {
+    assigned_.erase(jump.partition);
+  } else {
+    PartitionState& state = assigned_.at(jump.partition);
+    state.position = jump.to;
+    state.out_of_range = no_offset;
+  }
+  results_.jumps.push_back(std::move(jump));
+  changed_.notify();  // before anything is fetched from there
+}
+
+io::Task<void> Fetcher::reset_positions(GroupPartitions partitions, FetchOptions::Reset policy) {
   using Reset = FetchOptions::Reset;
-  const std::int64_t end = options_.reset == Reset::earliest ? earliest_timestamp : latest_timestamp;
-  ListedOffsets offsets = co_await list_offsets(*cluster_, partitions, end, options_.isolation);
-  if (options_.reset == Reset::by_duration) {
+  // A partition may be unassigned or assigned again during each request.
+  const auto is_waiting = [&](const GroupPartition& partition) {
+    const auto state = assigned_.find(partition);
+    return state != assigned_.end() && state->second.position.offset == no_offset && state->second.reset == policy;
+  };
+  std::erase_if(partitions, std::not_fn(is_waiting));
+  std::map<GroupPartition, std::pair<Uuid, Offset>> asked;
+  const auto question = [](const PartitionState& state) {
+    return std::pair(state.position.topic_id, state.out_of_range);
+  };
+  // The log's start also tells on which side a position is out of range.
+  GroupPartitions need_start;
+  for (const GroupPartition& partition : partitions) {
+    const PartitionState& state = assigned_.at(partition);
+    asked[partition] = question(state);
+    if (policy == Reset::earliest || policy == Reset::none || state.out_of_range != no_offset)
+      need_start.insert(partition);
+  }
+  const ListedOffsets starts = co_await list_offsets(*cluster_, need_start, earliest_timestamp, options_.isolation);
+  ListedOffsets offsets = starts;
+  if (policy == Reset::latest || policy == Reset::by_duration)
+    offsets = co_await list_offsets(*cluster_, partitions, latest_timestamp, options_.isolation);
+  if (policy == Reset::by_duration) {
     // Without a record that recent the position is the log's end. That was read first, so no record falls between.
     const auto since = std::max<std::int64_t>(cluster_->reactor().wall_now().ms - options_.reset_duration_ms, 0);
     const ListedOffsets recent = co_await list_offsets(*cluster_, partitions, since, options_.isolation);
@@ -78,14 +121,19 @@ io::Task<void> Fetcher::reset_positions(GroupPartitions partitions) {
       if (!offset || *offset != no_offset) offsets[partition] = offset;
   }
   for (const auto& [partition, offset] : offsets) {
-    const auto state = assigned_.find(partition);
-    // It may have been unassigned or moved in the meantime.
-    if (state == assigned_.end() || state->second.position.offset != no_offset) continue;
-    if (!offset) {
-      report(api::ApiKey::list_offsets, partition, offset.error());
+    if (!is_waiting(partition) || question(assigned_.at(partition)) != asked.at(partition)) continue;
+    const ClientResult<Offset>& start = starts.contains(partition) ? starts.at(partition) : offset;
+    if (!offset || !start) {
+      report(api::ApiKey::list_offsets, partition, offset ? start.error() : offset.error());
     } else if (*offset >= 0) {
-      state->second.position = {.offset = *offset};
-      results_.moved.insert(partition);
+      using enum PositionJump::Cause;
+      const auto& [topic_id, former] = asked.at(partition);
+      jump({.cause = former == no_offset ? no_position
+                     : former < *start   ? before_start
+                                         : beyond_end,
+            .partition = partition,
+            .offset = former,
+            .to = {.offset = policy == Reset::none ? no_offset : *offset, .topic_id = topic_id}});
     }
   }
 }
@@ -123,7 +171,7 @@ io::Task<void> Fetcher::validate_positions(NodeId node, GroupPartitions partitio
   for (const auto& topic : response->value.topics) {
     for (const auto& end : topic.partitions) {
       const GroupPartition partition{topic.topic.str(), end.partition};
-      if (!sent.contains(partition)) continue;
+      if (!sent.contains(partition) || !assigned_.contains(partition)) continue;
       if (const api::ErrorCode code = api::error_from_wire(end.error_code); code != api::ErrorCode::none) {
         report(key, partition, ClientError::of(code));
         continue;
@@ -131,18 +179,18 @@ io::Task<void> Fetcher::validate_positions(NodeId node, GroupPartitions partitio
       PartitionState& state = assigned_.at(partition);
       if (end.end_offset < 0 || end.leader_epoch == no_epoch) {
         // The leader does not know the epoch, so the logs diverge at an unknown offset.
-        const bool resets = options_.reset != FetchOptions::Reset::none;
-        report({resets ? FetchProblem::Kind::reset : FetchProblem::Kind::failed, partition,
-                ClientError::of(api::ErrorCode::offset_out_of_range), state.position.offset});
-        if (resets) state.position = {};
+        begin_reset(partition, state);
         continue;
       }
       if (end.end_offset < state.position.offset) {
         report({FetchProblem::Kind::truncated, partition, ClientError::of(api::ErrorCode::offset_out_of_range),
                 end.end_offset});
-        if (options_.reset == FetchOptions::Reset::none) continue;
-        state.position = {end.end_offset, end.leader_epoch};
-        results_.moved.insert(partition);
+        const bool continues = state.reset != FetchOptions::Reset::none;
+        jump({PositionJump::Cause::diverged,
+              partition,
+              end.end_offset,
+              {continues ? end.end_offset : no_offset, end.leader_epoch, state.position.topic_id}});
+        if (!continues) continue;
       }
       state.validated_in = sent.at(partition).leader_epoch;
       state.replica = no_node;

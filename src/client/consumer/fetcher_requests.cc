@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::int32_t last_session_epoch = INT32_MAX;
 constexpr std::int16_t last_fetch_with_topic_names = 12;
+constexpr std::int32_t empty_fetches_max = 8;  // each one quadruples the wait
 constexpr Duration outdated_leader_wait_max = Duration::from_seconds(30);
 
 template <class Topic>
@@ -27,8 +28,14 @@ Topic& topic_entry(std::vector<Topic>& topics, const std::string& name, const Uu
 
 }  // namespace
 
+std::int32_t Fetcher::wait_ms_for(const Source& source) const {
+  const std::int32_t longest = std::max(options_.wait_ms_max, options_.idle_wait_ms_max.value_or(0));
+  return static_cast<std::int32_t>(
+      std::min<std::int64_t>(std::int64_t{options_.wait_ms_max} << (2 * source.empty_fetches), longest));
+}
+
 void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session& session) {
-  request.max_wait_ms = options_.wait_ms_max;
+  request.max_wait_ms = wait_ms_for(sources_[node]);
   request.min_bytes = options_.min_bytes;
   request.max_bytes = options_.max_bytes;
   request.rack_id = options_.rack;
@@ -41,6 +48,7 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
     if (state != assigned_.end() && source_of(partition, state->second) == node &&
         cluster_->topic(partition.topic)->id == id)
       return false;
+    if (state != assigned_.end() && state->second.requested_from == node) state->second.requested_from = no_node;
     topic_entry(request.forgotten_topics_data, partition.topic, id).partitions.push_back(partition.index);
     return true;
   });
@@ -52,7 +60,7 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
     std::ranges::sort(ordered, {}, [](const auto* each) { return std::tie(each->second.last_served, each->first); });
   for (auto* const each : ordered) {
     auto& [partition, state] = *each;
-    const auto leader = cluster_->leader(partition.topic, partition.index);
+    const auto leader = leader_of(partition, state);
     if (!leader || source_of(partition, state) != node) continue;
     const bool in_session = session.members.contains(partition) && state.requested_from == node;
     if (in_session && state.requested_offset == state.position.offset && state.requested_epoch == leader->epoch)
@@ -73,8 +81,11 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
 io::Task<void> Fetcher::fetch_from(NodeId node) {
   const bool succeeded = co_await exchange(node);
   changed_.notify();
-  if (!succeeded) co_await cluster_->reactor().sleep_until(now() + options_.backoff);
-  fetching_.erase(node);
+  if (!succeeded) {
+    sources_[node].empty_fetches = 0;
+    co_await cluster_->reactor().sleep_until(now() + options_.backoff);
+  }
+  sources_[node].is_fetching = false;
   changed_.notify();
 }
 
@@ -92,16 +103,27 @@ io::Task<bool> Fetcher::exchange(NodeId node) {
   if (session.channel != *channel) session = {.channel = *channel};
   messages::FetchRequest request;
   fill_request(request, node, session);
+  Source& source = sources_[node];
+  if (request.max_wait_ms > options_.wait_ms_max) source.long_poll = *channel;
+  // A grown wait is part of the request timeout, so that a broker that hangs is noticed as early.
   link::CallOptions options{.extra_time = Duration::from_ms(options_.wait_ms_max)};
   // Topics have no ids in clusters that run an old inter-broker protocol, whatever versions the brokers offer.
   if (std::ranges::any_of(session.members, [](const auto& member) { return member.second.is_zero(); }))
     options.highest_version = last_fetch_with_topic_names;
   auto response = co_await link::call<messages::FetchResponse>(*channel, std::move(request), options);
+  source.long_poll.reset();
+  if (std::exchange(source.is_interrupted, false)) {
+    sessions_.erase(node);
+    co_return true;
+  }
   if (!response) co_return fail(ClientError::of(response.error()));
   const api::ErrorCode code = api::error_from_wire(response->value.error_code);
   if (code != api::ErrorCode::none) co_return fail(ClientError::of(code));
   const std::size_t problems_before = results_.problems.size();
+  results_.has_response = true;
+  const std::uint64_t served_before = served_;
   handle_response(node, response->value, response->frame);
+  source.empty_fetches = served_ == served_before ? std::min(source.empty_fetches + 1, empty_fetches_max) : 0;
   if (response->value.session_id == 0) {
     session = {.channel = *channel};
   } else {
@@ -148,9 +170,8 @@ void Fetcher::handle_error(const GroupPartition& partition, PartitionState& stat
   const bool out_of_range = classify(api::ApiKey::fetch, code) == ErrorAction::reset_offset;
   if (out_of_range && is_leader_outdated(state)) {
     report(api::ApiKey::fetch, partition, ClientError::of(api::ErrorCode::fenced_leader_epoch));
-  } else if (out_of_range && options_.reset != FetchOptions::Reset::none) {
-    report({FetchProblem::Kind::reset, partition, ClientError::of(code), state.position.offset});
-    state.position = {};
+  } else if (out_of_range) {
+    begin_reset(partition, state);
   } else if (code == api::ErrorCode::corrupt_message) {
     report({FetchProblem::Kind::corrupt, partition, ClientError::of(code), state.position.offset});
   } else {
@@ -170,13 +191,16 @@ bool Fetcher::is_leader_outdated(PartitionState& state) const {
 
 void Fetcher::handle_records(const GroupPartition& partition, PartitionState& state, const PartitionData& data,
                              const Slice& frame, std::size_t bytes_before) {
+  const bool is_stable_only = options_.isolation == Isolation::read_committed && data.last_stable_offset >= 0;
   FetchedBatches& fetched = results_.fetched.emplace_back();
   fetched = {.topic = partition.topic,
              .partition = partition.index,
              .position = state.position.offset,
              .high_watermark = data.high_watermark,
              .log_start = data.log_start_offset,
-             .frame = frame};
+             .frame = frame,
+             .end = is_stable_only ? data.last_stable_offset : data.high_watermark,
+             .topic_id = state.position.topic_id};
   if (!data.records) return;
   if (data.aborted_transactions)
     for (const auto& each : *data.aborted_transactions)
@@ -192,7 +216,8 @@ void Fetcher::handle_records(const GroupPartition& partition, PartitionState& st
     if (batch->view().last_offset() == INT64_MAX) return report_corrupt();
     if (batch->view().last_offset() < fetched.position) continue;
     fetched.batches.push_back(batch->bytes);
-    state.position = position_after(batch->view());
+    state.position = position_after(batch->view(), fetched.topic_id);
+    state.reset = options_.reset;
     state.validated_in = state.requested_epoch;
     state.last_served = ++served_;
   }

@@ -19,7 +19,7 @@ io::Task<GroupChange> ClassicGroupMember::take_step() {
     GroupChange change = co_await join();
     co_return change;
   }
-  if (cluster_->reactor().now() >= next_count_) {
+  if (cluster_->reactor().now() >= next_count_ || are_counts_outdated()) {
     const bool changed = co_await have_partitions_changed();
     if (changed) co_return rejoin();
   }
@@ -113,6 +113,13 @@ io::Task<GroupResult<GroupProtocol::Assignments>> ClassicGroupMember::assign(Joi
   if (!assignments) co_return std::unexpected(GroupError{.error = ConsumerError::usage(assignments.error().text)});
   for (const auto& [member, assignment] : *assignments) encoded[member] = as_text(encode_assignment(assignment).view());
   co_return encoded;
+}
+
+bool ClassicGroupMember::are_counts_outdated() const {
+  return next_count_ != Instant::never() && std::ranges::any_of(counts_, [this](const auto& each) {
+           const TopicFacts* const facts = cluster_->topic(each.first);
+           return facts != nullptr && std::cmp_not_equal(facts->partitions.size(), each.second);
+         });
 }
 
 io::Task<bool> ClassicGroupMember::have_partitions_changed() {

@@ -29,6 +29,8 @@ class ClassicGroupMember final : public GroupMember, private GroupProtocol {
 
   // The leader starts a rebalance when the group's topics gain or lose partitions.
   io::Task<bool> have_partitions_changed();
+  // By the metadata that the consumer has loaded meanwhile.
+  bool are_counts_outdated() const;
   io::Task<ClientResult<void>> count_partitions(std::vector<std::string> topics);
   // Asks the coordinator whether the members' assignments cover exactly the partitions in counts_. Also true during a
   // rebalance, since the leader then assigns again.

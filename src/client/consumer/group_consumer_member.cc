@@ -48,7 +48,7 @@ io::Task<GroupChange> ConsumerGroupMember::take_step() {
     if (!options_.rack.empty()) request.rack_id = wire::Text(options_.rack);
   }
   const GroupPartitions owned = owned_;
-  if (send_full_ || owned != reported_) {
+  if (send_full_ || is_reassigned_ || owned != reported_) {
     request.topic_partitions.emplace();
     for (const auto& [id, indexes] : assignment_) {
       const auto name = names_.find(id);
@@ -67,6 +67,7 @@ io::Task<GroupChange> ConsumerGroupMember::take_step() {
   if (code != ErrorCode::none)
     co_return handle_error(ClientError::of(code), response->value.error_message.value_or("").view());
   send_full_ = false;
+  is_reassigned_ = false;
   reported_ = owned;
   identity_.generation = response->value.member_epoch;
   if (response->value.heartbeat_interval_ms > 0) {
@@ -74,15 +75,17 @@ io::Task<GroupChange> ConsumerGroupMember::take_step() {
     step_after(options_.heartbeat_interval);
   }
   if (response->value.assignment.has_value()) {
-    assignment_.clear();
+    const auto before = std::exchange(assignment_, {});
     for (const auto& topic : response->value.assignment->topic_partitions) {
       assignment_[topic.topic_id] = topic.partitions;
     }
+    is_reassigned_ = assignment_ != before;
+    std::erase_if(names_, [this](const auto& each) { return !assignment_.contains(each.first); });
   }
   GroupPartitions assigned = co_await resolve_assignment();
   GroupChange change = own(std::move(assigned));
   // The coordinator waits for our word before it gives away what was revoked.
-  if (owned_ != reported_) step_after({});
+  if (is_reassigned_ || owned_ != reported_) step_after({});
   co_return change;
 }
 

@@ -26,7 +26,9 @@ class ConsumerGroupMember final : public GroupMember {
   std::map<Uuid, std::vector<std::int32_t>> assignment_;  // as last told
   std::map<Uuid, std::string> names_;
   GroupPartitions reported_;  // what the coordinator knows that we own
-  bool send_full_ = true;     // the next heartbeat repeats everything, and is answered with everything
+  // A recreated topic changes the ids in the assignment, but not the names in `owned_`.
+  bool is_reassigned_ = false;
+  bool send_full_ = true;  // the next heartbeat repeats everything, and is answered with everything
 };
 
 }  // namespace highwater::client

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "client/cluster/topic_id_check.h"
 #include "foundation/base/planted.h"
 #include "protocol/api/versions.h"
+#include "protocol/messages/metadata_request.h"
+#include "protocol/messages/metadata_response.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
 #include "protocol/messages/offset_fetch_request.h"
@@ -19,6 +22,7 @@ using api::ErrorCode;
 // Later versions name topics by their ids.
 constexpr std::int16_t commit_by_name_highest = 9;
 constexpr std::int16_t fetch_by_name_highest = 9;
+constexpr std::int16_t by_id_lowest = 10;
 
 // The coordinator decided about these before it wrote anything.
 constexpr std::array commit_refused = {
@@ -40,6 +44,13 @@ constexpr std::array commit_refused = {
 };
 
 template <class Topic>
+std::string name_of(const Topic& topic, const std::map<Uuid, std::string>& names) {
+  if constexpr (requires { topic.topic_id; })
+    if (const auto found = names.find(topic.topic_id); found != names.end()) return found->second;
+  return topic.name.str();
+}
+
+template <class Topic>
 void name_partitions(std::optional<std::vector<Topic>>& topics, const std::optional<GroupPartitions>& partitions) {
   if (!partitions) return topics.reset();
   for (const auto& [topic, index] : *partitions) {
@@ -50,14 +61,15 @@ void name_partitions(std::optional<std::vector<Topic>>& topics, const std::optio
 
 // `group` is a response of the single-group form, or one group of the batched form.
 template <class Group>
-ClientResult<CommittedOffsets> read_committed_offsets(const Group& group, Coordinator& coordinator) {
+ClientResult<CommittedOffsets> read_committed_offsets(const Group& group, Coordinator& coordinator,
+                                                      const std::map<Uuid, std::string>& names) {
   const ErrorCode group_code = api::error_from_wire(group.error_code);
   coordinator.heard(group_code);
   if (group_code != ErrorCode::none) return std::unexpected(ClientError::of(group_code));
   CommittedOffsets offsets;
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
-      ClientResult<CommittedOffset>& result = offsets[{topic.name.str(), partition.partition_index}];
+      ClientResult<CommittedOffset>& result = offsets[{name_of(topic, names), partition.partition_index}];
       const ErrorCode code = api::error_from_wire(partition.error_code);
       coordinator.heard(code);
       if (code != ErrorCode::none && !HW_PLANTED("pending_offset_taken_for_none")) {
@@ -81,29 +93,48 @@ Certainty certainty_of_commit(ErrorCode code) {
 
 io::Task<ClientResult<std::map<GroupPartition, ErrorCode>>> GroupCoordinator::commit(MemberIdentity who,
                                                                                      OffsetsToCommit offsets) {
+  std::map<Uuid, std::string> names;
+  for (const auto& [partition, offset] : offsets) names.try_emplace(offset.topic_id, partition.topic);
+  bool by_id = names.erase(Uuid()) == 0 && !names.empty();
+  if (by_id) {
+    const auto channel = co_await connected();
+    if (!channel) co_return std::unexpected(channel.error());
+    const auto version = (*channel)->version_of(api::ApiKey::offset_commit, 0, by_id_lowest);
+    by_id = version && api::offset_commit_uses_topic_ids(*version);
+  }
+  std::map<GroupPartition, ErrorCode> codes;
+  if (!by_id && !names.empty()) {
+    names.clear();
+    const link::CallOptions check_options;
+    auto request = topic_id_request(offsets);
+    auto topics = co_await ask<messages::MetadataResponse>(std::move(request), check_options);
+    if (!topics) co_return std::unexpected(topics.error());
+    codes = outdated_offsets(offsets, topics->value);
+    for (const auto& [partition, code] : codes) offsets.erase(partition);
+    if (offsets.empty()) co_return codes;
+  }
   messages::OffsetCommitRequest request;
   request.group_id = group();
   request.generation_id_or_member_epoch = who.generation;
   request.member_id = who.member_id;
   if (who.instance_id.has_value()) request.group_instance_id = wire::Text(*who.instance_id);
   for (const auto& [partition, offset] : offsets) {
-    if (request.topics.empty() || request.topics.back().name != partition.topic) {
-      request.topics.push_back({.name = wire::Text(partition.topic), .topic_id = {}, .partitions = {}});
-    }
+    const Uuid id = by_id ? offset.topic_id : Uuid();
+    if (request.topics.empty() || request.topics.back().name != partition.topic || request.topics.back().topic_id != id)
+      request.topics.push_back({.name = wire::Text(partition.topic), .topic_id = id, .partitions = {}});
     request.topics.back().partitions.push_back({.partition_index = partition.index,
                                                 .committed_offset = offset.offset,
                                                 .committed_leader_epoch = offset.leader_epoch,
                                                 .committed_metadata = wire::Text(offset.metadata)});
   }
-  const link::CallOptions options{.highest_version = commit_by_name_highest};
+  const link::CallOptions options{.highest_version = by_id ? by_id_lowest : commit_by_name_highest};
   auto response = co_await ask<messages::OffsetCommitResponse>(std::move(request), options);
   if (!response.has_value()) co_return std::unexpected(response.error());
-  std::map<GroupPartition, ErrorCode> codes;
   for (const auto& topic : response->value.topics) {
     for (const auto& partition : topic.partitions) {
       const ErrorCode code = api::error_from_wire(partition.error_code);
       heard(code);
-      codes[{topic.name.str(), partition.partition_index}] = code;
+      codes[{name_of(topic, names), partition.partition_index}] = code;
     }
   }
   for (const auto& [partition, offset] : offsets)
@@ -114,11 +145,24 @@ io::Task<ClientResult<std::map<GroupPartition, ErrorCode>>> GroupCoordinator::co
 io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::committed(MemberIdentity who,
                                                                      std::optional<GroupPartitions> partitions,
                                                                      Stability stability) {
+  return fetch(std::move(who), std::move(partitions), stability, {});
+}
+
+io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::committed_by_id(GroupPartitions partitions, TopicIds ids) {
+  if (std::ranges::any_of(ids, [](const auto& each) { return each.second.is_zero(); })) ids.clear();
+  return fetch({}, std::move(partitions), Stability::required, std::move(ids));
+}
+
+io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::fetch(MemberIdentity who,
+                                                                 std::optional<GroupPartitions> partitions,
+                                                                 Stability stability, TopicIds ids) {
   const auto channel = co_await connected();
   if (!channel) co_return std::unexpected(channel.error());
-  const auto version = (*channel)->version_of(api::ApiKey::offset_fetch, 0, fetch_by_name_highest);
+  const auto version =
+      (*channel)->version_of(api::ApiKey::offset_fetch, 0, ids.empty() ? fetch_by_name_highest : by_id_lowest);
   if (!version) co_return std::unexpected(ClientError::of(link::LinkError::unsupported));
   const bool is_batched = api::offset_fetch_names_groups(*version);
+  std::map<Uuid, std::string> names;
   messages::OffsetFetchRequest request;
   request.require_stable = stability == Stability::required;
   if (is_batched) {
@@ -127,6 +171,12 @@ io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::committed(MemberIdent
     if (!who.member_id.empty()) entry.member_id = wire::Text(who.member_id);
     entry.member_epoch = who.generation;
     name_partitions(entry.topics, partitions);
+    if (entry.topics && api::offset_fetch_uses_topic_ids(*version)) {
+      for (auto& topic : *entry.topics) {
+        topic.topic_id = ids.at(topic.name.str());
+        names[topic.topic_id] = topic.name.str();
+      }
+    }
   } else {
     request.group_id = group();
     name_partitions(request.topics, partitions);
@@ -136,8 +186,8 @@ io::Task<ClientResult<CommittedOffsets>> GroupCoordinator::committed(MemberIdent
   if (!response) co_return std::unexpected(response.error());
   const auto malformed = std::unexpected(ClientError::of(link::LinkError::malformed));
   if (is_batched && response->value.groups.size() != 1) co_return malformed;
-  ClientResult<CommittedOffsets> offsets = is_batched ? read_committed_offsets(response->value.groups[0], *this)
-                                                      : read_committed_offsets(response->value, *this);
+  ClientResult<CommittedOffsets> offsets = is_batched ? read_committed_offsets(response->value.groups[0], *this, names)
+                                                      : read_committed_offsets(response->value, *this, names);
   if (offsets && partitions)
     for (const GroupPartition& partition : *partitions)
       if (!offsets->contains(partition)) co_return malformed;

@@ -1,4 +1,4 @@
-// The public consumer: client::Consumer on a thread of its own. Records are decoded on the thread that polls.
+// The public consumer: client::Consumer on an event loop. Records are decoded on the thread that polls.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,9 +12,17 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
+#include "foundation/base/try.h"
 #include "io/linux/clock.h"
 
 namespace highwater::kafka {
+
+namespace {
+
+// A runtime's consumers are long-lived services, which should not wait for metadata.max.age.ms to see new partitions.
+constexpr Duration runtime_topic_check_interval = Duration::from_seconds(15);
+
+}  // namespace
 
 Records::Records() = default;
 Records::Records(Records&&) noexcept = default;
@@ -23,11 +31,13 @@ Records::~Records() = default;
 
 class ConsumerBody {
  public:
-  ConsumerBody(ConsumerSettings settings, std::unique_ptr<Loop> loop)
-      : settings_(std::move(settings)), loop_(std::move(loop)) {
+  static Result<std::unique_ptr<ConsumerBody>> open(const Config& config, const std::vector<Assignor>& assignors,
+                                                    const Runtime* runtime);
+  ConsumerBody(client::ConsumerOptions options, std::unique_ptr<Loop> loop)
+      : options_(std::move(options)), loop_(std::move(loop)) {
     loop_->call([this] {
-      core_ = std::make_unique<Core>(loop_->reactor(), settings_);
-      core_->consumer.on_ready([this] { signal(is_ready_); });
+      core_ = std::make_unique<Core>(loop_->cluster(), options_);
+      core_->consumer.on_ready([this] { signal_ready(); });
     });
   }
   ~ConsumerBody() { [[maybe_unused]] const Result<void> closed = close(); }
@@ -66,7 +76,10 @@ class ConsumerBody {
   Result<void> assign(const Partitions& partitions);
   Result<void> unsubscribe();
   Result<Records> poll(Milliseconds limit);
-  void wakeup() { signal(is_woken_); }
+  void wakeup();
+  std::optional<Error> trouble();
+  void on_ready(std::function<void()> ready);
+  void on_topic_event(OnTopicEvent listener);
   Result<void> commit(client::OffsetsToCommit offsets);
   Result<void> commit_async(client::OffsetsToCommit offsets, OnCommit done);
   Membership membership();
@@ -74,9 +87,8 @@ class ConsumerBody {
 
  private:
   struct Core {
-    Core(io::Reactor& reactor, const ConsumerSettings& settings)
-        : cluster(reactor, settings.cluster), consumer(cluster, settings.consumer), async_commits(reactor.ready()) {}
-    client::Cluster cluster;
+    Core(client::Cluster& cluster, const client::ConsumerOptions& options)
+        : consumer(cluster, options), async_commits(cluster.reactor().ready()) {}
     client::Consumer consumer;
     io::TaskGroup async_commits;
   };
@@ -92,42 +104,103 @@ class ConsumerBody {
   io::Task<void> finish_commit(client::OffsetsToCommit offsets, OnCommit done);
   void run_commit_callbacks();
   Result<void> handle_event();
-  void signal(bool& flag);
+  Result<void> handle_topic_event(const client::TopicEvent& event);
+  Result<Records> poll_until(Instant deadline);
+  void signal_ready();  // on the loop
+  // Arranges the next call of ready_.
+  void become_idle();
   // Returns false at the deadline and after wakeup().
   bool wait_until_ready(Instant deadline);
 
-  ConsumerSettings settings_;
+  client::ConsumerOptions options_;
   std::mutex polling_;  // held by poll() and close()
-  std::mutex mutex_;    // guards the next five
+  std::mutex mutex_;    // guards the members up to finished_commits_
   std::condition_variable signalled_;
-  bool is_ready_ = false;
+  bool is_ready_ = false;  // something may have happened since the last drain began
   bool is_woken_ = false;
+  bool is_idle_ = false;  // the application waits for ready_; implies that it is set, and !is_ready_
+  std::function<void()> ready_;
+  std::optional<client::ConsumerError> trouble_;
   OnRebalance listener_;
+  OnTopicEvent topic_listener_;
   std::deque<FinishedCommit> finished_commits_;
   std::shared_mutex core_used_;  // exclusive only to destroy it
   std::unique_ptr<Core> core_;   // lives on the loop
   std::unique_ptr<Loop> loop_;   // last: its thread uses all of the above
 };
 
-void ConsumerBody::signal(bool& flag) {
+Result<std::unique_ptr<ConsumerBody>> ConsumerBody::open(const Config& config, const std::vector<Assignor>& assignors,
+                                                         const Runtime* runtime) {
+  HW_ASSIGN(const client::Assignors adapted, adapt_assignors(assignors));
+  HW_ASSIGN(ConsumerSettings settings, read_consumer_settings(config, adapted));
+  if (runtime != nullptr) settings.consumer.topic_check_interval = runtime_topic_check_interval;
+  HW_ASSIGN(std::unique_ptr<Loop> loop, Loop::attach(std::move(settings.cluster), runtime));
+  return std::make_unique<ConsumerBody>(std::move(settings.consumer), std::move(loop));
+}
+
+void ConsumerBody::signal_ready() {
+  std::optional<client::ConsumerError> trouble = core_->consumer.transient_error();
   {
     const std::lock_guard lock(mutex_);
-    flag = true;
+    trouble_ = std::move(trouble);
+    is_ready_ = true;
+    if (std::exchange(is_idle_, false)) {
+      core_->consumer.set_idle(false);
+      ready_();
+    }
+  }
+  signalled_.notify_one();
+}
+
+void ConsumerBody::become_idle() {
+  const std::lock_guard lock(mutex_);
+  if (!ready_) return;
+  if (is_ready_) return ready_();
+  is_idle_ = true;
+  core_->consumer.set_idle(true);
+}
+
+void ConsumerBody::on_ready(std::function<void()> ready) {
+  const std::shared_lock used(core_used_);
+  const std::lock_guard lock(mutex_);
+  std::swap(ready_, ready);
+  if (std::exchange(is_idle_, false) && core_ != nullptr) core_->consumer.set_idle(false);
+  if (ready_) ready_();
+}
+
+void ConsumerBody::on_topic_event(OnTopicEvent listener) {
+  const bool reports = listener != nullptr;
+  {
+    const std::lock_guard lock(mutex_);
+    std::swap(topic_listener_, listener);
+  }
+  call([reports](client::Consumer& consumer) { consumer.report_topic_events(reports); });
+}
+
+std::optional<Error> ConsumerBody::trouble() {
+  const std::lock_guard lock(mutex_);
+  return trouble_ ? std::optional(to_program(*trouble_)) : std::nullopt;
+}
+
+void ConsumerBody::wakeup() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_woken_ = true;
   }
   signalled_.notify_one();
 }
 
 bool ConsumerBody::wait_until_ready(Instant deadline) {
   const std::chrono::nanoseconds left((deadline - io::read_monotonic()).nanoseconds);
+  std::optional<BlockingScope> blocking;
+  if (left.count() > 0) blocking.emplace();
   std::unique_lock lock(mutex_);
   const bool in_time = left.count() > 0 && signalled_.wait_for(lock, left, [this] { return is_ready_ || is_woken_; });
-  is_ready_ = false;
   return !std::exchange(is_woken_, false) && in_time;
 }
 
 Result<void> ConsumerBody::subscribe(client::TopicSelection selection, OnRebalance listener) {
-  if (!settings_.consumer.group)
-    return error_of(Error::Kind::config, "subscribe() needs a group: set group.id, or use assign()");
+  if (!options_.group) return error_of(Error::Kind::config, "subscribe() needs a group: set group.id, or use assign()");
   if (const Result<void> left = unsubscribe(); !left) return left;
   {
     const std::lock_guard lock(mutex_);
@@ -158,22 +231,34 @@ Result<void> ConsumerBody::unsubscribe() {
 Result<Records> ConsumerBody::poll(Milliseconds limit) {
   const std::lock_guard lock(polling_);
   if (core_ == nullptr) return closed_error();
-  const Instant deadline = poll_deadline(limit);
-  const std::size_t records_max = settings_.consumer.poll_records_max;
+  Result<Records> records = poll_until(poll_deadline(limit));
+  if (records && !records->empty()) return records;
+  // There may be no other poll for a long time, and the position may have passed transaction markers.
+  core_->consumer.buffer().mark_processed();
+  become_idle();
+  return records;
+}
+
+Result<Records> ConsumerBody::poll_until(Instant deadline) {
+  const std::size_t records_max = options_.poll_records_max;
   Records records;
-  records.memory_ = std::make_unique<RecordsMemory>();
-  records.memory_->records.reserve(std::min<std::size_t>(records_max, 1'000));
+  records.memory_ = std::make_unique<RecordsMemory>(std::min<std::size_t>(records_max, 1'000));
   const client::Consumer::PollScope scope(core_->consumer);
   for (;;) {
+    {
+      const std::lock_guard lock(mutex_);
+      is_ready_ = false;
+      if (std::exchange(is_idle_, false)) core_->consumer.set_idle(false);
+    }
     run_commit_callbacks();
     const client::FetchBuffer::Drained drained = core_->consumer.buffer().drain(*records.memory_, records_max);
     if (drained.made_room)
-      loop_->reactor().post([this] {
+      loop_->post([this] {
         if (core_ != nullptr) core_->consumer.resume_fetching();
       });
     if (drained.records > 0) break;
     if (drained.has_event) {
-      if (const Result<void> handled = handle_event(); !handled) return std::unexpected(handled.error());
+      HW_TRY(handle_event());
     } else if (!wait_until_ready(deadline)) {
       break;
     }
@@ -186,6 +271,7 @@ Result<void> ConsumerBody::handle_event() {
   using Kind = client::ConsumerEvent::Kind;
   const client::ConsumerEvent event = loop_->wait(core_->consumer.take_event());
   if (event.kind == Kind::error) return std::unexpected(to_program(event.error));
+  if (event.kind == Kind::topic) return handle_topic_event(event.topic);
   std::unique_lock lock(mutex_);
   const auto callback = event.kind == Kind::assigned  ? listener_.assigned
                         : event.kind == Kind::revoked ? listener_.revoked
@@ -198,6 +284,19 @@ Result<void> ConsumerBody::handle_event() {
   const std::unique_ptr<client::Consumer, decltype(acknowledge)> at_exit(&core_->consumer, acknowledge);
   if (event.kind != Kind::none && callback) callback(to_program(event.partitions));
   return {};
+}
+
+Result<void> ConsumerBody::handle_topic_event(const client::TopicEvent& event) {
+  using Decision = client::Consumer::Decision;
+  std::unique_lock lock(mutex_);
+  const OnTopicEvent listener = topic_listener_;
+  lock.unlock();
+  Decision decision = Decision::repeat;  // if the listener throws
+  const auto decide = [&](client::Consumer* consumer) { loop_->call([&] { consumer->decide(decision); }); };
+  const std::unique_ptr<client::Consumer, decltype(decide)> at_exit(&core_->consumer, decide);
+  Result<void> result = listener ? listener(to_program(event)) : Result<void>();
+  decision = result ? Decision::proceed : Decision::halt;
+  return result;
 }
 
 io::Task<client::ConsumerResult<void>> ConsumerBody::await_commit(client::Consumer& consumer,
@@ -213,7 +312,7 @@ Result<void> ConsumerBody::commit(client::OffsetsToCommit offsets) {
 }
 
 Result<void> ConsumerBody::commit_async(client::OffsetsToCommit offsets, OnCommit done) {
-  if (!settings_.consumer.group) return error_of(Error::Kind::config, "commit_async() needs a group: set group.id");
+  if (!options_.group) return error_of(Error::Kind::config, "commit_async() needs a group: set group.id");
   if (!call([&](client::Consumer&) { core_->async_commits.spawn(finish_commit(std::move(offsets), std::move(done))); }))
     return closed_error();
   return {};
@@ -228,7 +327,7 @@ io::Task<void> ConsumerBody::finish_commit(client::OffsetsToCommit offsets, OnCo
     const std::lock_guard lock(mutex_);
     finished_commits_.push_back(std::move(finished));
   }
-  signal(is_ready_);
+  signal_ready();
 }
 
 void ConsumerBody::run_commit_callbacks() {
@@ -241,19 +340,29 @@ void ConsumerBody::run_commit_callbacks() {
 }
 
 Membership ConsumerBody::membership() {
-  client::MemberIdentity identity;
-  if (!settings_.consumer.group || !call([&](const client::Consumer& consumer) { identity = consumer.identity(); }))
-    return {};
-  return {settings_.consumer.group->group, identity.member_id, identity.generation, identity.instance_id.value_or("")};
+  Membership membership;
+  if (!options_.group) return membership;
+  call([&](client::Consumer& consumer) {
+    const client::MemberIdentity identity = consumer.identity();
+    membership = {options_.group->group, identity.member_id, identity.generation, identity.instance_id.value_or("")};
+    for (const client::GroupPartition& partition : consumer.buffer().assignment())
+      if (const client::FetchPosition limit = consumer.commit_limit(partition); !limit.topic_id.is_zero())
+        membership.limits[to_program(partition)] = {limit.topic_id.to_text(), limit.offset};
+  });
+  return membership;
 }
 
 Result<void> ConsumerBody::close() {
   wakeup();
   const std::lock_guard lock(polling_);
   if (core_ == nullptr) return {};
+  on_ready({});
   const Result<void> left = unsubscribe();
   const std::lock_guard exclusive(core_used_);
-  loop_->call([this] { core_.reset(); });
+  loop_->call([this] {
+    core_.reset();
+    loop_->cluster().disconnect();
+  });
   return left;
 }
 
@@ -264,14 +373,19 @@ Consumer::~Consumer() = default;
 
 Result<Consumer> Consumer::open(const Config& config) { return open_with_assignors(config, {}); }
 
+Result<Consumer> Consumer::open(const Config& config, const Runtime& runtime) {
+  return open_with_assignors(config, {}, runtime);
+}
+
 Result<Consumer> Consumer::open_with_assignors(const Config& config, const std::vector<Assignor>& assignors) {
-  const Result<client::Assignors> adapted = adapt_assignors(assignors);
-  if (!adapted) return std::unexpected(adapted.error());
-  Result<ConsumerSettings> settings = read_consumer_settings(config, *adapted);
-  if (!settings) return std::unexpected(settings.error());
-  Result<std::unique_ptr<Loop>> loop = Loop::start();
-  if (!loop) return std::unexpected(loop.error());
-  return Consumer(std::make_unique<ConsumerBody>(std::move(*settings), std::move(*loop)));
+  HW_ASSIGN(auto body, ConsumerBody::open(config, assignors, nullptr));
+  return Consumer(std::move(body));
+}
+
+Result<Consumer> Consumer::open_with_assignors(const Config& config, const std::vector<Assignor>& assignors,
+                                               const Runtime& runtime) {
+  HW_ASSIGN(auto body, ConsumerBody::open(config, assignors, &runtime));
+  return Consumer(std::move(body));
 }
 
 Result<void> Consumer::subscribe(const std::vector<std::string>& topics, OnRebalance listener) {
@@ -296,12 +410,9 @@ void Consumer::request_rebalance() {
 }
 Result<Records> Consumer::poll(Milliseconds limit) { return body_->poll(limit); }
 void Consumer::wakeup() { body_->wakeup(); }
-
-std::optional<Error> Consumer::trouble() const {
-  std::optional<client::ConsumerError> error;
-  body_->call([&](const client::Consumer& consumer) { error = consumer.transient_error(); });
-  return error ? std::optional(to_program(*error)) : std::nullopt;
-}
+std::optional<Error> Consumer::trouble() const { return body_->trouble(); }
+void Consumer::on_ready(std::function<void()> ready) { body_->on_ready(std::move(ready)); }
+void Consumer::on_topic_event(OnTopicEvent listener) { body_->on_topic_event(std::move(listener)); }
 
 Result<void> Consumer::commit() { return body_->commit(body_->read(&client::FetchBuffer::positions, {})); }
 Result<void> Consumer::commit(const Offsets& offsets) { return body_->commit(offsets_to_commit(offsets)); }
@@ -330,6 +441,22 @@ Result<void> Consumer::seek(const Partition& partition, std::int64_t offset) {
     if (end->contains(partition)) offset = end->at(partition);
   }
   return body_->attempt([&](client::Consumer& consumer) { return consumer.seek(from_program(partition), offset); });
+}
+
+Result<void> Consumer::seek_to(const Partition& partition, const Position& position) {
+  if (position.topic_id.empty()) return seek(partition, position.offset);
+  const std::optional<Uuid> id = Uuid::from_text(position.topic_id);
+  if (!id) return error_of(Error::Kind::config, fmt::format("'{}' is not a topic id", position.topic_id));
+  return body_->attempt(
+      [&](client::Consumer& consumer) { return consumer.seek(from_program(partition), position.offset, *id); });
+}
+
+std::string Consumer::topic_id(const Partition& partition) const {
+  return to_program(body_->read(&client::FetchBuffer::delivered, {}, from_program(partition)).topic_id);
+}
+
+std::optional<std::int64_t> Consumer::lag(const Partition& partition) const {
+  return body_->read(&client::FetchBuffer::lag, {}, from_program(partition));
 }
 
 Result<void> Consumer::pause(const Partitions& partitions) {

@@ -81,6 +81,21 @@ Result<Offsets> to_program(const client::ConsumerResult<std::map<client::GroupPa
   return converted;
 }
 
+std::string to_program(const Uuid& topic_id) { return topic_id.is_zero() ? "" : topic_id.to_text(); }
+
+TopicEvent to_program(const client::TopicEvent& event) {
+  static_assert(std::to_underlying(TopicEvent::Kind::log_truncated) ==
+                std::to_underlying(client::TopicEvent::Kind::log_truncated));
+  TopicEvent converted{.kind = static_cast<TopicEvent::Kind>(event.kind),
+                       .partition = to_program(event.partition),
+                       .partition_count = event.partition_count,
+                       .text = client::describe(event)};
+  if (event.position.offset != no_offset)
+    converted.position = Position{to_program(event.position.topic_id), event.position.offset};
+  if (event.has_next()) converted.next = Position{to_program(event.next.topic_id), event.next.offset};
+  return converted;
+}
+
 client::OffsetsToCommit offsets_to_commit(const Offsets& offsets) {
   client::OffsetsToCommit converted;
   for (const auto& [partition, offset] : offsets) converted[from_program(partition)].offset = offset;
@@ -120,6 +135,7 @@ std::string_view RecordsMemory::copy(ByteView bytes) {
 }
 
 bool RecordsMemory::accept(const client::FetchedBatches& source, const client::FetchedRecord& record) {
+  if (records.empty()) records.reserve(expected_);
   if (topic_.empty()) topic_ = topics_.emplace_back(source.topic);
   const bool is_copied = record.batch.is_compressed();
   if (!is_copied && !std::exchange(has_frame_, true)) frames_.push_back(source.frame);

@@ -22,12 +22,17 @@ Result<Number> to_program(const client::ConsumerResult<Number>& result) {
   if (!result) return std::unexpected(to_program(result.error()));
   return *result;
 }
+TopicEvent to_program(const client::TopicEvent& event);
+// Empty for the zero id.
+std::string to_program(const Uuid& topic_id);
 client::OffsetsToCommit offsets_to_commit(const Offsets& offsets);
 Result<client::Assignors> adapt_assignors(const std::vector<Assignor>& assignors);
 Instant poll_deadline(Milliseconds limit);
 
 // Collects the records of one poll() and owns what their views point to. Only decompressed records are copied.
 struct RecordsMemory final : client::RecordSink {
+  explicit RecordsMemory(std::size_t expected = 0) : expected_(expected) {}
+
   void begin(const client::FetchedBatches& source) override;
   bool accept(const client::FetchedBatches& source, const client::FetchedRecord& record) override;
 
@@ -36,6 +41,7 @@ struct RecordsMemory final : client::RecordSink {
  private:
   std::string_view copy(ByteView bytes);
 
+  std::size_t expected_;  // records; an empty poll() reserves nothing
   std::vector<Slice> frames_;
   std::vector<Slice> copies_;
   std::size_t copy_left_ = 0;  // free bytes in the last of copies_
