@@ -76,7 +76,7 @@ ApiResult<ConfigWriter::Outcome> ConfigWriter::put(Change change) {
   if (!parsed.errors.empty()) return invalid(parsed);
   if (before && change.mode == Mode::create) return api_error(409, "Connector " + change.name + " already exists");
   if (const auto fits = check_limits(change, parsed); !fits) return std::unexpected(fits.error());
-  std::string owner;
+  Owner owner;
   if (change.approve) {
     HW_ASSIGN(owner, change.approve(before.get(), parsed, task_count(parsed)));
   }

@@ -38,8 +38,7 @@ class ConfigWriter {
     std::vector<std::string> removed_keys;  // of a patch
     std::optional<TargetState> initial_state;
     // Optional. Runs after the validation, while no connector can change. Returns the owner to store.
-    std::function<ApiResult<std::string>(const ConnectorState* before, const ConnectorConfig& parsed, int tasks)>
-        approve;
+    std::function<ApiResult<Owner>(const ConnectorState* before, const ConnectorConfig& parsed, int tasks)> approve;
   };
   struct Outcome {
     ConnectorPtr before;  // null if it was created

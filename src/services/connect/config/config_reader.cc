@@ -7,6 +7,7 @@
 #include <set>
 
 #include "foundation/base/nearest_word.h"
+#include "http/message.h"
 #include "services/connect/config/connector_classes.h"
 #include "services/connect/config/providers.h"
 
@@ -18,6 +19,30 @@ constexpr std::size_t max_aliases = 200;
 // Such values become parts of keys and identifiers, which responses show.
 bool is_shown_as_name(std::string_view key) {
   return key == "name" || key == "transforms" || key == "predicates" || key == "topic.creation.groups";
+}
+
+AllowedPaths own_directory(const WorkerConfig& worker, std::string_view name) {
+  const bool is_file_name = !name.empty() && name != "." && name != ".." && !name.contains('/');
+  std::vector<std::string> roots;
+  if (is_file_name && !worker.restricted_files.empty())
+    roots.push_back(fmt::format("{}/{}", worker.restricted_files, name));
+  return {std::move(roots), std::string(restricted_files_key)};
+}
+
+// Of a registry client. The registry then decides by the credentials that the connector brings.
+void remove_credentials(Properties& settings) {
+  std::erase_if(settings,
+                [](const auto& entry) { return entry.first.contains("auth.") || entry.first.contains("ssl.key"); });
+  const auto urls = settings.find("schema.registry.url");
+  if (urls == settings.end()) return;
+  std::string kept;
+  for (const std::string_view url : http::split_list(urls->second)) {
+    const std::size_t host = url.rfind('@');
+    kept.append(kept.empty() ? "" : ",");
+    if (host != std::string_view::npos) kept.append(url.substr(0, url.find("://"))).append("://");
+    kept.append(url.substr(host + 1));
+  }
+  urls->second = kept;
 }
 
 template <class Class>
@@ -35,16 +60,22 @@ std::string unknown_class(const std::vector<Class>& classes, const std::string& 
 ConfigReader::ConfigReader(Properties given, const WorkerConfig& worker, ConnectorConfig& out)
     : rest_(std::move(given)), worker_(worker), out_(out) {
   out.secrets = worker.secrets;
-  out.files = worker.files;
+  if (const auto marker = rest_.extract(std::string(restricted_key))) {
+    out.is_restricted = true;
+    if (marker.mapped() != "true") reject(marker.key(), "it must be true, or be left out");
+  }
+  out.files = out.is_restricted ? own_directory(worker, trimmed_value(rest_, "name")) : worker.files;
+  const auth::ConfigProviders& providers = out.is_restricted ? worker.refusing_providers : worker.providers;
   for (auto& [key, value] : rest_) {
-    if (auto resolved = resolve_references(worker.providers, key, value, out.secrets)) {
+    if (auto resolved = resolve_references(providers, key, value, out.secrets)) {
       if (*resolved != value && is_shown_as_name(key)) {
         reject(key, "it cannot have references");
       } else {
         value = std::move(*resolved);
       }
     } else {
-      reject(key, resolved.error().text);
+      reject(key, out.is_restricted ? "a restricted connector cannot use the worker's config providers"
+                                    : resolved.error().text);
     }
     out.secrets.add_from(key, value);
   }
@@ -69,7 +100,7 @@ Config ConfigReader::read(std::span<const ConfigKey> keys, const Properties& giv
     if (key == keys.end()) continue;
     if (key->type == KeyType::password) out_.secrets.add(value);
     if (key->type != KeyType::path || trim(value).empty()) continue;
-    if (const auto path = worker_.files.resolve(config.text(name)); !path) config.reject(name, path.error().text);
+    if (const auto path = out_.files.resolve(config.text(name)); !path) config.reject(name, path.error().text);
   }
   warn_about_unused(keys, given, prefix);
   add_errors(config);
@@ -111,6 +142,7 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
     Properties defaults = worker_.converters;
     name = defaults[key];
     given = take_prefix(defaults, prefix);
+    if (out_.is_restricted) remove_credentials(given);
   }
   const ConverterClass* type = find_class(converter_classes(), name, "Converter");
   if (type == nullptr || !(role == ConverterRole::header ? type->converts_headers : type->converts_records)) {
@@ -125,8 +157,10 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   if (out_.type == nullptr) warn_about_unused(type->keys, given, prefix);
   out_.keys.resize(described);
   const std::string_view url = trimmed_value(given, "schema.registry.url");
-  if (type->uses_registry && (url.empty() || url == trimmed_value(worker_.registry, "schema.registry.url")))
-    given.insert(worker_.registry.begin(), worker_.registry.end());
+  Properties registry = worker_.registry;
+  if (out_.is_restricted) remove_credentials(registry);
+  if (type->uses_registry && (url.empty() || url == trimmed_value(registry, "schema.registry.url")))
+    given.merge(registry);
   Config config(type->keys, given, prefix);
   const auto next_error = out_.errors.lower_bound(prefix);
   if (config.errors().empty() && (next_error == out_.errors.end() || !next_error->first.starts_with(prefix)))
@@ -230,7 +264,8 @@ kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Con
   const std::string prefix = client + ".override.";
   const Properties given = take_prefix(rest_, prefix);
   for (const auto& [key, value] : given) {
-    if (const auto allowed = worker_.overrides.check(key); allowed) {
+    const auto allowed = out_.is_restricted ? worker_.overrides.check_restricted(key) : worker_.overrides.check(key);
+    if (allowed) {
       base[key] = value;
     } else {
       reject(prefix + key, allowed.error().text);

@@ -108,6 +108,16 @@ void reject_unused_steps(ConfigReader& reader, ConnectorConfig& config) {
   }
 }
 
+// Without these keys, a connector takes the worker's identity from the environment.
+void withhold_worker_identity(ConnectorConfig& config) {
+  constexpr std::string_view identity_keys[] = {"aws.access.key.id", "hdfs.user.name", "database.password",
+                                                "connection.password"};
+  for (const ConfigKey& key : config.type->keys)
+    if (std::ranges::count(identity_keys, key.name) > 0 && config.own.text(key.name).empty())
+      config.own.reject(key.name, "a restricted connector needs it, because it gets none of the worker's credentials");
+  config.consumer["allow.auto.create.topics"] = "false";
+}
+
 void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfig& worker) {
   const std::vector<ConfigKey> common_keys = worker_keys(*config.type);
   const bool has_boundary = reader.rest().contains("transaction.boundary");
@@ -131,6 +141,7 @@ void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfi
   config.own = reader.read(config.type->keys, reader.rest(), "", "Connector");
   if (!config.type->is_sink()) check_topic(config.own, "topic", config.own.text("topic"));
   if (config.own.errors().empty() && config.type->validate != nullptr) config.type->validate(config.own);
+  if (config.is_restricted) withhold_worker_identity(config);
   // A misspelled key may also be one of the worker's.
   const Config as_common(common_keys, reader.rest());
   for (const auto& [key, error] : as_common.errors())

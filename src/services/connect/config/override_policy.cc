@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
+#include "foundation/base/try.h"
 #include "http/message.h"
 #include "services/connect/api/config.h"
 
@@ -45,6 +48,13 @@ Result<void> OverridePolicy::check(std::string_view key) const {
   const bool names_resource = key.ends_with(".location") || key.ends_with(".url") || key.ends_with(".file");
   if (allowed_.contains(key) || (allows_all_ && !names_resource)) return {};
   return failure("the worker's settings connector.client.config.override.policy and .allowlist do not allow it");
+}
+
+Result<void> OverridePolicy::check_restricted(std::string_view key) const {
+  HW_TRY(check(key));
+  // A JAAS entry can name a keytab or the worker's ticket cache.
+  if (key != "sasl.jaas.config" && std::ranges::count(http::split_list(default_allowlist), key) > 0) return {};
+  return failure("a restricted connector cannot set it");
 }
 
 }  // namespace highwater::connect

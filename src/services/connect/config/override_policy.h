@@ -16,6 +16,8 @@ class OverridePolicy {
   explicit OverridePolicy(services::Settings& settings);
 
   Result<void> check(std::string_view key) const;
+  // For a restricted connector, which may set no key that names credentials, files or servers.
+  Result<void> check_restricted(std::string_view key) const;
 
  private:
   bool allows_all_ = false;  // except for keys that name a file or URL

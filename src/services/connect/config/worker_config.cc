@@ -106,6 +106,11 @@ WorkerConfig read_worker_config(services::Context& context) {
     settings.reject(auth::providers_key, providers.error().text);
   }
   config.files = {settings.list("highwater.file.allowed.paths"), "highwater.file.allowed.paths"};
+  config.refusing_providers.refuse_names_of(settings.all());
+  config.restricted_files = settings.text(restricted_files_key);
+  config.max_connectors_per_user =
+      static_cast<std::size_t>(settings.integer("highwater.connect.max.connectors.per.user", 100));
+  config.max_tasks_per_user = static_cast<std::size_t>(settings.integer("highwater.connect.max.tasks.per.user", 500));
   config.commit_interval_ms = settings.integer("offset.flush.interval.ms", config.commit_interval_ms);
   config.shutdown_timeout_ms = settings.integer("task.shutdown.graceful.timeout.ms", config.shutdown_timeout_ms);
   config.tracks_topics = settings.flag("topic.tracking.enable").value_or(true);

@@ -16,6 +16,8 @@ namespace highwater::connect {
 
 enum class ExactlyOnce : std::uint8_t { disabled, preparing, enabled };
 
+inline constexpr std::string_view restricted_files_key = "highwater.file.restricted.path";
+
 struct WorkerConfig {
   std::optional<kafka::Runtime> runtime;  // always set; for all clients and tasks
   bool is_standalone = false;
@@ -34,6 +36,7 @@ struct WorkerConfig {
   Properties converters;  // key.converter, value.converter, header.converter and the keys under them
   Properties registry;    // for converters that name no other registry
   auth::ConfigProviders providers;
+  auth::ConfigProviders refusing_providers;  // for restricted connectors: every reference fails
   AllowedPaths files;
   std::string restricted_files;  // has a directory for each restricted connector; may be empty
   std::size_t max_connectors_per_user = 0;

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "foundation/base/try.h"
+#include "http/server/json_body.h"
 #include "services/connect/config/connector_classes.h"
 
 namespace highwater::connect {
@@ -10,35 +12,50 @@ namespace {
 constexpr std::int64_t load_limit_ms = 10'000;
 constexpr std::int64_t forward_limit_ms = 60'000;
 constexpr std::size_t max_config_keys = 10'000;
-constexpr services::Permission describe_cluster{api::AclOperation::describe, api::AclResource::cluster, {}};
-constexpr services::Permission alter_cluster{api::AclOperation::alter, api::AclResource::cluster, {}};
 
 }  // namespace
 
-Api::Api(services::Context& context, Worker& worker, LogControl& logs)
-    : context_(context), worker_(worker), logs_(logs), peers_(context.peer_client_options()) {}
+Api::Api(services::Context& context, Worker& worker, Owners& owners, LogControl& logs)
+    : context_(context), worker_(worker), owners_(owners), logs_(logs), peers_(context.peer_client_options()) {}
 
-void Api::add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler) {
-  context_.router().add(method, pattern, [this, kind, handler](const http::Request& request) {
-    const bool is_change = kind == RouteKind::change || kind == RouteKind::leader;
-    if (auto denied = context_.deny(request, is_change ? alter_cluster : describe_cluster)) return std::move(*denied);
-    Reply reply = dispatch(request, kind, handler);
+void Api::add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler, Guard guard,
+              http::Audit audit) {
+  const auto respond = [this, kind, handler, guard](const http::Request& request) {
+    Reply reply = dispatch(request, kind, handler, guard);
     return reply ? std::move(*reply) : http::json_error(reply.error().status, reply.error().text);
-  });
+  };
+  context_.router().add(method, pattern, respond, {.audit = audit});
 }
 
-Reply Api::dispatch(const http::Request& request, RouteKind kind, Handler handler) {
-  if (kind == RouteKind::leader) return run_on_leader(request, [&] { return handler(*this, request); });
-  for (const std::int64_t deadline = monotonic_ms() + load_limit_ms; kind == RouteKind::read;) {
+ApiResult<> Api::wait_until_loaded() const {
+  for (const std::int64_t deadline = monotonic_ms() + load_limit_ms;;) {
     const auto loaded = environment().configs.log().ready();
-    if (loaded) break;
+    if (loaded) return {};
     if (monotonic_ms() > deadline || !worker_.wait(Milliseconds(50))) return api_error(503, loaded.error().text);
   }
-  return handler(*this, request);
 }
 
-bool Api::may_see_secrets(const http::Request& request) const {
-  return services::user_of(request)->may(alter_cluster).value_or(false);
+ApiResult<> Api::authorize(const http::Request& request, Use use, const std::string& name) const {
+  const services::User& user = *services::user_of(request);
+  if (name.empty()) return require(user, cluster_permission(use));
+  HW_ASSIGN(const bool is_allowed, has_cluster_right(user, use));
+  if (is_allowed) return {};
+  HW_TRY(require_name(user, use, name));
+  HW_TRY(wait_until_loaded());
+  ConfigStore& configs = environment().configs;
+  // A connector that this worker has not seen yet may be an operator's.
+  if (use == Use::change || !configs.find(name))
+    if (const auto read = configs.log().read_to_end(); !read) return api_error(503, read.error().text);
+  return require_connector(user, use, name, configs.find(name).get());
+}
+
+Reply Api::dispatch(const http::Request& request, RouteKind kind, Handler handler, Guard guard) {
+  const bool is_change = kind == RouteKind::change || kind == RouteKind::leader;
+  if (guard == Guard::path)
+    HW_TRY(authorize(request, is_change ? Use::change : Use::read, request.parameter("connector")));
+  if (kind == RouteKind::leader) return run_on_leader(request, [&] { return handler(*this, request); });
+  if (kind == RouteKind::read) HW_TRY(wait_until_loaded());
+  return handler(*this, request);
 }
 
 ApiResult<ConnectorPtr> Api::connector(const http::Request& request) const {
@@ -96,8 +113,9 @@ Reply Api::run_on_leader(const http::Request& request, const std::function<Reply
 }
 
 ApiResult<Json> parse_body(const http::Request& request) {
-  auto json = Json::parse(request.body, {.max_depth = 16, .max_values = 200'000});
-  if (!json) return api_error(400, "The request body is not JSON: " + json.error().text);
+  auto json = http::parse_json_body(request, {.max_depth = 16, .max_values = 200'000});
+  if (!json && json.error().status != 400) return api_error(json.error().status, json.error().message);
+  if (!json) return api_error(400, "The request body is not JSON: " + json.error().message);
   if (!json->is_object()) return api_error(400, "The request body must be a JSON object");
   return std::move(*json);
 }

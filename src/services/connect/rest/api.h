@@ -8,13 +8,14 @@
 
 #include "services/connect/cluster/worker.h"
 #include "services/connect/rest/log_control.h"
+#include "services/connect/rest/owners.h"
+#include "services/connect/rest/rights.h"
 #include "services/frame/service.h"
 
 namespace highwater::connect {
 
 using Reply = ApiResult<http::Response>;
 
-// Connectors act with the worker's credentials, so a change needs ALTER on the cluster; reading needs DESCRIBE.
 enum class RouteKind : std::uint8_t {
   read,    // of the worker's state, which must be loaded
   plain,   // needs no state
@@ -22,19 +23,28 @@ enum class RouteKind : std::uint8_t {
   leader,  // a change that is forwarded to the leader
 };
 
+// Who checks the user's right.
+enum class Guard : std::uint8_t {
+  path,     // the Api: on the {connector} of the path, and otherwise on the cluster
+  handler,  // the handler, if the response can tell anything about a connector
+};
+
 class Api {
  public:
   using Handler = Reply (*)(Api& api, const http::Request& request);
 
-  Api(services::Context& context, Worker& worker, LogControl& logs);
-  void add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler);
+  Api(services::Context& context, Worker& worker, Owners& owners, LogControl& logs);
+  void add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler,
+           Guard guard = Guard::path, http::Audit audit = http::Audit::changes);
 
   services::Context& context() const { return context_; }
   Worker& worker() const { return worker_; }
   const TaskEnvironment& environment() const { return worker_.environment(); }
+  Owners& owners() const { return owners_; }
   LogControl& logs() const { return logs_; }
 
-  bool may_see_secrets(const http::Request& request) const;
+  // On the connector, which need not exist; with an empty name, on the cluster.
+  ApiResult<> authorize(const http::Request& request, Use use, const std::string& name) const;
   // The connector that the path names.
   ApiResult<ConnectorPtr> connector(const http::Request& request) const;
   // Runs `here` if `locate` gives this worker's URL, and otherwise sends the request there. Repeats while the URL is
@@ -45,11 +55,13 @@ class Api {
   void cancel() { peers_.cancel(); }
 
  private:
-  Reply dispatch(const http::Request& request, RouteKind kind, Handler handler);
+  ApiResult<> wait_until_loaded() const;
+  Reply dispatch(const http::Request& request, RouteKind kind, Handler handler, Guard guard);
   Result<http::Response, http::ClientError> forward(const http::Request& request, const std::string& url) const;
 
   services::Context& context_;
   Worker& worker_;
+  Owners& owners_;
   LogControl& logs_;
   http::Client peers_;
 };

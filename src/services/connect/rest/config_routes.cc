@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "http/url.h"
-#include "services/connect/api/and_then.h"
 #include "services/connect/rest/api.h"
 
 namespace highwater::connect {
@@ -45,7 +45,8 @@ std::string with_url_origins(std::string_view text) {
 // Hides the secrets in a configuration from a user who may only read.
 class ConfigView {
  public:
-  ConfigView(const Api& api, const Request& request) : api_(api), shows_secrets_(api.may_see_secrets(request)) {}
+  ConfigView(const Api& api, const Request& request, const std::string& name, const ConnectorState& state)
+      : api_(api), shows_secrets_(may_change(*services::user_of(request), name, state)) {}
 
   Json operator()(const Properties& config) const {
     if (shows_secrets_) return to_json(config);
@@ -67,7 +68,9 @@ Json task_id(const std::string& name, std::size_t index) {
   return Json::object({{"connector", name}, {"task", index}});
 }
 
-Json connector_info(const ConfigView& view, const std::string& name, const ConnectorState& state, std::size_t tasks) {
+Json connector_info(const Api& api, const Request& request, const std::string& name, const ConnectorState& state,
+                    std::size_t tasks) {
+  const ConfigView view(api, request, name, state);
   Json ids = Json::array();
   for (std::size_t index = 0; index < tasks; ++index) ids.push(task_id(name, index));
   return Json::object(
@@ -76,15 +79,15 @@ Json connector_info(const ConfigView& view, const std::string& name, const Conne
 
 Reply list_connectors(Api& api, const Request& request) {
   const std::vector<std::string> expansions = request.query_all("expand");
-  const ConfigView view(api, request);
-  const Connectors connectors = api.environment().configs.snapshot().connectors;
+  HW_ASSIGN(const Connectors connectors,
+            visible_connectors(*services::user_of(request), api.environment().configs.snapshot().connectors));
   Json body = expansions.empty() ? Json::array() : Json::object();
   for (const auto& [name, state] : connectors) {
     Json& entry = expansions.empty() ? body.push(name) : body.add(name, Json::object());
     for (const std::string& part : expansions) {
       if (part == "status" && !entry.contains(part)) entry.add(part, connector_status(api, name, *state));
       if (part == "info" && !entry.contains(part))
-        entry.add(part, connector_info(view, name, *state, state->tasks.size()));
+        entry.add(part, connector_info(api, request, name, *state, state->tasks.size()));
     }
   }
   return ok(body);
@@ -99,60 +102,69 @@ ApiResult<> check_name(const std::string& name, Properties& config) {
                                     included, name));
 }
 
-Reply apply(Api& api, const Request& request, const ConfigWriter::Change& change) {
-  return api.run_on_leader(request, [&] {
-    return and_then(api.worker().writer().put(change), [&](const ConfigWriter::Outcome& outcome) {
-      // Apache's distributed workers create the tasks after they respond.
-      const ConnectorPtr with_tasks = api.environment().worker.is_standalone ? outcome.after : outcome.before;
-      Reply reply =
-          ok(connector_info({api, request}, change.name, *outcome.after, with_tasks ? with_tasks->tasks.size() : 0),
-             outcome.before ? 200 : 201);
-      if (!outcome.before)
-        reply->headers.push_back({"Location", request.base_url() + "/connectors/" + http::escape(change.name)});
-      return reply;
-    });
+Reply apply(Api& api, const Request& request, ConfigWriter::Change change) {
+  const services::User& user = *services::user_of(request);
+  HW_TRY(restrict_unless_operator(user, change.name, change.config));
+  if (change.config.contains(restricted_key)) std::erase(change.removed_keys, restricted_key);
+  change.approve = std::bind_front(&Owners::approve, &api.owners(), std::cref(user));
+  return api.run_on_leader(request, [&]() -> Reply {
+    // A patch is merged and validated before it is approved, and the errors would tell of an operator's settings.
+    HW_TRY(api.authorize(request, Use::change, change.name));
+    HW_ASSIGN(const ConfigWriter::Outcome outcome, api.worker().writer().put(change));
+    api.owners().wake();
+    // Apache's distributed workers create the tasks after they respond.
+    const ConnectorPtr with_tasks = api.environment().worker.is_standalone ? outcome.after : outcome.before;
+    const std::size_t tasks = with_tasks ? with_tasks->tasks.size() : 0;
+    Reply reply = ok(connector_info(api, request, change.name, *outcome.after, tasks), outcome.before ? 200 : 201);
+    if (!outcome.before)
+      reply->headers.push_back({"Location", request.base_url() + "/connectors/" + http::escape(change.name)});
+    return reply;
   });
 }
 
 Reply create_connector(Api& api, const Request& request) {
-  return and_then(and_then(parse_body(request), parse_creation),
-                  [&](const auto& change) { return apply(api, request, change); });
+  using Outcome = services::AuditEvent::Outcome;
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(const ConfigWriter::Change change, parse_creation(body));
+  Reply reply = apply(api, request, change);
+  const int status = reply ? reply->status : reply.error().status;
+  const Outcome refusal = status == 403 ? Outcome::denied : Outcome::failed;
+  api.context().audit(request, {"POST", "/connectors/" + change.name, status < 400 ? Outcome::done : refusal});
+  return reply;
 }
 
 template <Mode mode>
 Reply change_config(Api& api, const Request& request) {
   ConfigWriter::Change change{request.parameter("connector"), mode};
-  auto config =
-      and_then(parse_body(request), [&](const Json& body) { return parse_config(body, &change.removed_keys); });
-  if (!config) return std::unexpected(config.error());
-  change.config = std::move(*config);
-  return and_then(check_name(change.name, change.config), [&] { return apply(api, request, change); });
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(change.config, parse_config(body, &change.removed_keys));
+  HW_TRY(check_name(change.name, change.config));
+  return apply(api, request, std::move(change));
 }
 
 Reply get_connector(Api& api, const Request& request) {
-  return and_then(api.connector(request), [&](const ConnectorPtr& state) {
-    return ok(connector_info({api, request}, request.parameter("connector"), *state, state->tasks.size()));
-  });
+  HW_ASSIGN(const ConnectorPtr state, api.connector(request));
+  return ok(connector_info(api, request, request.parameter("connector"), *state, state->tasks.size()));
 }
 
 Reply get_config(Api& api, const Request& request) {
-  return and_then(api.connector(request),
-                  [&](const ConnectorPtr& state) { return ok(ConfigView(api, request)(state->config)); });
+  HW_ASSIGN(const ConnectorPtr state, api.connector(request));
+  return ok(ConfigView(api, request, request.parameter("connector"), *state)(state->config));
 }
 
 Reply get_tasks(Api& api, const Request& request) {
-  return and_then(api.connector(request), [&](const ConnectorPtr& state) {
-    const ConfigView view(api, request);
-    Json tasks = Json::array();
-    for (const Properties& config : state->tasks)
-      tasks.push(
-          Json::object({{"id", task_id(request.parameter("connector"), tasks.size())}, {"config", view(config)}}));
-    return ok(tasks);
-  });
+  HW_ASSIGN(const ConnectorPtr state, api.connector(request));
+  const std::string& name = request.parameter("connector");
+  const ConfigView view(api, request, name, *state);
+  Json tasks = Json::array();
+  for (const Properties& config : state->tasks)
+    tasks.push(Json::object({{"id", task_id(name, tasks.size())}, {"config", view(config)}}));
+  return ok(tasks);
 }
 
 Reply delete_connector(Api& api, const Request& request) {
-  return and_then(api.worker().writer().remove(request.parameter("connector")), [] { return no_body(204); });
+  HW_TRY(api.worker().writer().remove(request.parameter("connector")));
+  return no_body(204);
 }
 
 }  // namespace
@@ -172,12 +184,13 @@ ApiResult<ConfigWriter::Change> parse_creation(const Json& body) {
   } else if (!body["initial_state"].is_null() && state != "running") {
     return api_error(400, "initial_state must be RUNNING, PAUSED or STOPPED");
   }
-  return on_success(check_name(change.name, change.config), [&] { return change; });
+  HW_TRY(check_name(change.name, change.config));
+  return change;
 }
 
 void add_config_routes(Api& api) {
-  api.add("GET", "/connectors", RouteKind::read, list_connectors);
-  api.add("POST", "/connectors", RouteKind::change, create_connector);
+  api.add("GET", "/connectors", RouteKind::read, list_connectors, Guard::handler);
+  api.add("POST", "/connectors", RouteKind::change, create_connector, Guard::handler);
   api.add("GET", "/connectors/{connector}", RouteKind::read, get_connector);
   api.add("DELETE", "/connectors/{connector}", RouteKind::leader, delete_connector);
   api.add("GET", "/connectors/{connector}/config", RouteKind::read, get_config);

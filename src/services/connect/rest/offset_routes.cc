@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 #include "services/connect/cluster/connector_offsets.h"
 #include "services/connect/rest/api.h"
 
@@ -15,11 +15,10 @@ using http::Request;
 constexpr std::int64_t task_stop_limit_ms = 30'000;
 
 Reply get_offsets(Api& api, const Request& request) {
-  const auto offsets = and_then(api.connector(request),
-                                [&](const ConnectorPtr& state) { return read_offsets(api.environment(), *state); });
-  if (!offsets) return std::unexpected(offsets.error());
+  HW_ASSIGN(const ConnectorPtr state, api.connector(request));
+  HW_ASSIGN(const auto offsets, read_offsets(api.environment(), *state));
   Json list = Json::array();
-  for (const auto& [partition, offset] : *offsets)
+  for (const auto& [partition, offset] : offsets)
     list.push(Json::object({{"partition", partition}, {"offset", offset}}));
   return ok(Json::object({{"offsets", list}}));
 }
@@ -34,6 +33,20 @@ ApiResult<> wait_for_tasks(Api& api, const std::string& name) {
   }
 }
 
+// The worker commits with its own credentials.
+ApiResult<> check_may_change(const Api& api, const services::User& user, const ConnectorState& state,
+                             const std::vector<SourceOffset>& changes) {
+  HW_ASSIGN(const bool is_operator, has_cluster_right(user, Use::change));
+  if (is_operator) return {};
+  const ConnectorConfig parsed = parse_connector_config(state.config, api.environment().worker);
+  if (!parsed.errors.empty()) return api_error(400, parsed.error_text());
+  HW_TRY(api.owners().require_uses(user, parsed));
+  for (const SourceOffset& change : changes)
+    if (const std::string& topic = change.partition["kafka_topic"].text(); parsed.type->is_sink() && !topic.empty())
+      HW_TRY(require(user, {api::AclOperation::read, api::AclResource::topic, topic}));
+  return {};
+}
+
 Reply change(Api& api, const Request& request, const std::optional<std::vector<SourceOffset>>& changes) {
   const std::string& name = request.parameter("connector");
   const auto is_stopped = [&](const ConnectorState& state) -> ApiResult<> {
@@ -46,12 +59,13 @@ Reply change(Api& api, const Request& request, const std::optional<std::vector<S
             name));
   };
   ConfigWriter& writer = api.worker().writer();
-  auto changed = and_then(writer.with_connector(name, is_stopped), [&] { return wait_for_tasks(api, name); });
-  if (changed)
-    changed = writer.with_connector(name, [&](const ConnectorState& state) {
-      return and_then(is_stopped(state), [&] { return change_offsets(api.environment(), state, changes); });
-    });
-  if (!changed) return std::unexpected(changed.error());
+  HW_TRY(writer.with_connector(name, is_stopped));
+  HW_TRY(wait_for_tasks(api, name));
+  HW_TRY(writer.with_connector(name, [&](const ConnectorState& state) -> ApiResult<> {
+    HW_TRY(is_stopped(state));
+    HW_TRY(check_may_change(api, *services::user_of(request), state, changes.value_or(std::vector<SourceOffset>())));
+    return change_offsets(api.environment(), state, changes);
+  }));
   const char* verb = changes ? "altered" : "reset";
   const std::string message = fmt::format("The offsets for this connector have been {} successfully", verb);
   return ok(Json::object({{"message", message}}));

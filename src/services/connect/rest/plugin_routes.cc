@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 #include "services/connect/config/connector_classes.h"
 #include "services/connect/config/connector_keys.h"
 #include "services/connect/rest/api.h"
@@ -101,14 +101,16 @@ Reply get_plugin_keys(Api& /*api*/, const Request& request) {
 }
 
 Reply validate(Api& api, const Request& request) {
-  const auto given = and_then(parse_body(request), [](const Json& body) { return parse_config(body); });
-  if (!given) return std::unexpected(given.error());
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(Properties given, parse_config(body));
+  // Resolving a reference tells something about the secret behind it.
+  HW_TRY(restrict_unless_operator(*services::user_of(request), std::string(trimmed_value(given, "name")), given));
   const std::string& plugin = request.parameter("plugin");
-  ConnectorConfig parsed = parse_connector_config(*given, api.environment().worker);
+  ConnectorConfig parsed = parse_connector_config(given, api.environment().worker);
   if (parsed.type == nullptr) return api_error(400, parsed.errors["connector.class"]);
   if (parsed.type != find_connector_class(plugin))
     return api_error(400, fmt::format("Included connector type {} does not match request type {}",
-                                      given->at("connector.class"), plugin));
+                                      given.at("connector.class"), plugin));
   std::set<std::string> described;
   for (const DescribedKey& key : parsed.keys) described.insert(key.name);
   for (const auto& entry : parsed.errors)
@@ -118,9 +120,9 @@ Reply validate(Api& api, const Request& request) {
   for (const DescribedKey& key : parsed.keys) {
     if (std::ranges::count(groups.items(), Json(key.group)) == 0) groups.push(key.group);
     configs.push(Json::object(
-        {{"definition", definition(key, configs.size() + 1)}, {"value", validated_value(key, *given, parsed.errors)}}));
+        {{"definition", definition(key, configs.size() + 1)}, {"value", validated_value(key, given, parsed.errors)}}));
   }
-  return ok(Json::object({{"name", given->at("connector.class")},
+  return ok(Json::object({{"name", given.at("connector.class")},
                           {"error_count", parsed.errors.size()},
                           {"groups", groups},
                           {"configs", configs}}));
@@ -129,10 +131,10 @@ Reply validate(Api& api, const Request& request) {
 }  // namespace
 
 void add_plugin_routes(Api& api) {
-  api.add("GET", "/connector-plugins", RouteKind::plain, list_plugins);
-  api.add("GET", "/connector-plugins/{plugin}/config", RouteKind::plain, get_plugin_keys);
-  // It resolves references, which tells something about the secrets behind them.
-  api.add("PUT", "/connector-plugins/{plugin}/config/validate", RouteKind::change, validate);
+  api.add("GET", "/connector-plugins", RouteKind::plain, list_plugins, Guard::handler);
+  api.add("GET", "/connector-plugins/{plugin}/config", RouteKind::plain, get_plugin_keys, Guard::handler);
+  api.add("PUT", "/connector-plugins/{plugin}/config/validate", RouteKind::change, validate, Guard::handler,
+          http::Audit::denials);
 }
 
 }  // namespace highwater::connect

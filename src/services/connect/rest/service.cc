@@ -71,7 +71,8 @@ class ConnectService final : public services::Service {
                                [this](std::string_view logger, std::string_view name) {
                                  if (const auto level = log_level(name)) logs_.set(logger, *level);
                                })),
-        api_(context, *worker_, logs_) {
+        owners_(context, *worker_),
+        api_(context, *worker_, owners_, logs_) {
     for (const auto add :
          {add_worker_routes, add_config_routes, add_status_routes, add_offset_routes, add_plugin_routes})
       add(api_);
@@ -85,6 +86,7 @@ class ConnectService final : public services::Service {
       stop();
       return failure(created.error().text);
     }
+    owners_.start();
     return {};
   }
 
@@ -97,18 +99,26 @@ class ConnectService final : public services::Service {
     out.gauge("highwater_connect_generation", "Grows with each rebalance.").add(view->generation);
     out.gauge("highwater_connect_unassigned", "Connectors and tasks that wait for a worker that left.")
         .add(view->waiting.size());
+    const TaskEnvironment& environment = worker_->environment();
+    for (const auto& [kind, log] :
+         {std::pair{"config", &environment.configs.log()}, std::pair{"offset", &environment.offsets.log()},
+          std::pair{"status", &environment.statuses.log()}})
+      out.counter("highwater_connect_stray_records_total", "Malformed records in the worker's topics.")
+          .add({{"topic", kind}}, log->stray_records());
     worker_->jobs().for_each(std::bind_front(write_job_metrics, std::ref(out)));
   }
 
   void stop() override {
     api_.cancel();
     worker_->stop();
+    owners_.stop();
   }
 
  private:
   std::vector<ConfigWriter::Change> connectors_;  // of a standalone worker's command line
   LogControl logs_;
   std::unique_ptr<Worker> worker_;
+  Owners owners_;
   Api api_;
 };
 
@@ -133,6 +143,7 @@ Properties dev_settings(const services::DevEnvironment& environment) {
   std::error_code ignored;
   std::filesystem::create_directories(environment.directory, ignored);
   Properties settings{{"highwater.file.allowed.paths", environment.directory},
+                      {std::string(restricted_files_key), environment.directory + "/restricted"},
                       {"offset.flush.interval.ms", "1000"},
                       {"scheduled.rebalance.max.delay.ms", "0"},
                       {"session.timeout.ms", "6000"},

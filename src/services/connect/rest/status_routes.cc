@@ -1,8 +1,8 @@
 // Shows the state of connectors and tasks, and pauses, resumes, stops and restarts them.
 #include <fmt/core.h>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
-#include "services/connect/api/and_then.h"
 #include "services/connect/rest/api.h"
 
 namespace highwater::connect {
@@ -42,22 +42,26 @@ ApiResult<JobId> parse_task(const Request& request) {
 
 Reply get_status(Api& api, const Request& request) {
   const std::string& name = request.parameter("connector");
-  return and_then(find_connector(api, request, "No status found for connector " + name),
-                  [&](const ConnectorPtr& state) { return ok(connector_status(api, name, *state)); });
+  HW_ASSIGN(const ConnectorPtr state, find_connector(api, request, "No status found for connector " + name));
+  return ok(connector_status(api, name, *state));
 }
 
 Reply get_task_status(Api& api, const Request& request) {
-  return and_then(parse_task(request), [&](const JobId& id) -> Reply {
-    const auto state = api.connector(request);
-    if (!state || std::cmp_greater_equal(id.task, (*state)->tasks.size()))
-      return api_error(404, "No status found for task " + id.text());
-    return ok(to_json(id, status_of(api, id)));
-  });
+  HW_ASSIGN(const JobId id, parse_task(request));
+  const auto state = api.connector(request);
+  if (!state || std::cmp_greater_equal(id.task, (*state)->tasks.size()))
+    return api_error(404, "No status found for task " + id.text());
+  return ok(to_json(id, status_of(api, id)));
 }
 
 template <TargetState target>
 Reply set_target(Api& api, const Request& request) {
   const std::string& name = request.parameter("connector");
+  if (const ConnectorPtr state = api.connector(request).value_or(nullptr); state && target == TargetState::started) {
+    HW_ASSIGN(const std::string loss, api.owners().find_loss(*state));
+    if (!loss.empty())
+      return api_error(403, loss + " Grant that right again, or send the configuration again to become the owner.");
+  }
   const auto changed = api.worker().writer().set_target(name, target);
   if (changed) return no_body(target == TargetState::stopped ? 204 : 202);
   return changed.error().status == 404 ? api_error(404, "Unknown connector " + name) : std::unexpected(changed.error());
@@ -76,8 +80,8 @@ Reply restart_connector(Api& api, const Request& request) {
   mark(*plan.find("connector"));
   for (Json& task : plan.find("tasks")->items())
     if (restart.includes_tasks) mark(task);
-  return and_then(api.worker().writer().request_restart(name, restart),
-                  [&] { return restart == RestartRequest{} ? no_body(204) : ok(plan, 202); });
+  HW_TRY(api.worker().writer().request_restart(name, restart));
+  return restart == RestartRequest{} ? no_body(204) : ok(plan, 202);
 }
 
 Reply restart_task(Api& api, const Request& request) {
@@ -91,8 +95,10 @@ Reply restart_task(Api& api, const Request& request) {
     const std::string worker = status_of(api, *id).worker;
     return worker != api.environment().worker.id && view.workers.contains(worker) ? view.workers.at(worker) : "";
   };
-  return api.run_at(request, owner,
-                    [&] { return and_then(api.worker().restart_task(*id), [] { return no_body(204); }); });
+  return api.run_at(request, owner, [&]() -> Reply {
+    HW_TRY(api.worker().restart_task(*id));
+    return no_body(204);
+  });
 }
 
 Reply get_topics(Api& api, const Request& request) {
@@ -119,10 +125,12 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
   // A removed task keeps its status until it has stopped.
   for (const auto& [id, status] : api.environment().statuses.of_connector(name))
     if (std::cmp_greater_equal(id.task, state.tasks.size())) tasks.push(to_json(id, status));
-  return Json::object({{"name", name},
-                       {"connector", to_json({name}, status_of(api, {name}))},
-                       {"tasks", tasks},
-                       {"type", connector_type(state)}});
+  JobStatus own = status_of(api, {name});
+  if (own.trace.empty()) own.trace = state.pause_cause;
+  Json status = Json::object(
+      {{"name", name}, {"connector", to_json({name}, own)}, {"tasks", tasks}, {"type", connector_type(state)}});
+  if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
+  return status;
 }
 
 void add_status_routes(Api& api) {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 #include "services/connect/rest/api.h"
 
 namespace highwater::connect {
@@ -13,10 +13,10 @@ namespace {
 using http::Request;
 
 Reply get_root(Api& api, const Request& /*request*/) {
-  const auto cluster =
-      and_then(kafka::Admin::open(with_defaults(api.context().client_config(),
-                                                {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}})),
-               [](kafka::Admin&& admin) { return admin.describe_cluster(); });
+  auto admin = kafka::Admin::open(with_defaults(api.context().client_config(),
+                                                {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
+                                  api.context().runtime());
+  const auto cluster = admin ? admin->describe_cluster() : std::unexpected(admin.error());
   // Tools choose their requests by the version, so it is that of Apache's API.
   return ok(Json::object({{"version", "4.3.0"},
                           {"commit", fmt::format("highwater-{}", plugin_version())},
@@ -48,8 +48,9 @@ Reply set_logger(Api& api, const Request& request) {
   if (!level) return api_error(404, fmt::format("invalid log level '{}'.", (*body)["level"].text()));
   const std::string& name = request.parameter("logger");
   if (http::equals_ignoring_case(request.query("scope").value_or(""), "cluster"))
-    return api.run_on_leader(request, [&] {
-      return and_then(api.worker().writer().set_log_level(name, text), [] { return no_body(204); });
+    return api.run_on_leader(request, [&]() -> Reply {
+      HW_TRY(api.worker().writer().set_log_level(name, text));
+      return no_body(204);
     });
   Json names = Json::array();
   for (const std::string& changed : api.logs().set(name, *level)) names.push(changed);
@@ -59,7 +60,7 @@ Reply set_logger(Api& api, const Request& request) {
 }  // namespace
 
 void add_worker_routes(Api& api) {
-  api.add("GET", "/", RouteKind::plain, get_root);
+  api.add("GET", "/", RouteKind::plain, get_root, Guard::handler);
   api.context().router().add("GET", "/health", [&api](const Request&) { return health(api.worker()); },
                              {.access = http::Access::open});
   api.add("GET", "/admin/loggers", RouteKind::plain,

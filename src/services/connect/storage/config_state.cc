@@ -69,7 +69,7 @@ Result<void> ConfigState::apply_connector(std::string_view name, const Json& val
   if (!config) return std::unexpected(config.error());
   ConnectorState& state = edit(name);
   state.config = std::move(*config);
-  state.owner = value["owner"].text();
+  state.owner = {value["owner"].text(), value["grants"]};
   state.config_offset = offset_;
   update_has_current_tasks(state);
   return {};
@@ -157,9 +157,10 @@ Json to_json(const Properties& properties) {
   return json;
 }
 
-LogRecord connector_record(const std::string& name, const Properties& config, std::string_view owner) {
+LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner) {
   Json value = Json::object({{"properties", to_json(config)}});
-  if (!owner.empty()) value.add("owner", owner);
+  if (!owner.principal.empty()) value.add("owner", owner.principal);
+  if (!owner.grants.is_null()) value.add("grants", owner.grants);
   return {"connector-" + name, value.dump()};
 }
 

@@ -25,9 +25,14 @@ struct RestartRequest {
   auto operator<=>(const RestartRequest&) const = default;
 };
 
+struct Owner {
+  std::string principal;  // as "User:alice"; empty without login
+  Json grants;            // its services::OwnerGrants; null if no loss can be detected
+};
+
 struct ConnectorState {
   Properties config;
-  std::string owner;  // as "User:alice"; empty without login
+  Owner owner;
   std::vector<Properties> tasks;
   TargetState target = TargetState::started;
   std::string pause_cause;         // set if the leader paused it, not a user
@@ -73,7 +78,7 @@ Json to_json(const Properties& properties);
 
 inline constexpr std::string_view logger_key_prefix = "logger-cluster-";
 
-LogRecord connector_record(const std::string& name, const Properties& config, std::string_view owner = {});
+LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner = {});
 LogRecord target_record(const std::string& name, TargetState target, std::string_view cause = {});
 LogRecord task_count_record(const std::string& name, std::size_t count);
 LogRecord restart_record(const std::string& name, RestartRequest request);

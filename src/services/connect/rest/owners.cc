@@ -1,0 +1,207 @@
+#include "services/connect/rest/owners.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "services/connect/config/topic_sets.h"
+#include "services/connect/rest/rights.h"
+#include "services/frame/cluster_user.h"
+
+namespace highwater::connect {
+namespace {
+
+using api::AclOperation;
+using api::AclResource;
+using services::OwnerGrants;
+using Grant = OwnerGrants::Grant;
+using Grants = std::vector<Grant>;
+
+constexpr std::size_t max_grants = 1000;
+constexpr kafka::Milliseconds shortest_interval{100};
+constexpr kafka::Milliseconds follower_interval{1000};
+// No topic has such a name, so only a prefixed or wildcard ACL gives a right on PREFIX<any>.
+constexpr std::string_view any_suffix = "<any>";
+
+bool is_prefix(const Grant& grant) { return grant.resource == AclResource::topic && grant.name.ends_with(any_suffix); }
+
+// What the connector's tasks do for as long as they run.
+Grants uses_of(const ConnectorConfig& config) {
+  const bool is_sink = config.type->is_sink();
+  Grants uses;
+  for (const TopicSet& topics : data_topics(config))
+    uses.push_back({is_sink ? AclOperation::read : AclOperation::write, AclResource::topic,
+                    topics.name + std::string(topics.is_prefix ? any_suffix : "")});
+  if (is_sink) uses.push_back({AclOperation::read, AclResource::group, config.group()});
+  const std::string other(
+      trim(config.common.text(is_sink ? "errors.deadletterqueue.topic.name" : "offsets.storage.topic")));
+  if (!other.empty()) uses.push_back({AclOperation::write, AclResource::topic, other});
+  if (!other.empty() && !is_sink) uses.push_back({AclOperation::read, AclResource::topic, other});
+  return uses;
+}
+
+// Adds the existing topics behind each prefix, because a DENY may exclude one of them.
+void add_matching(Grants& grants, const Properties& config, const std::vector<std::string>& topics) {
+  const std::string_view pattern = trimmed_value(config, "topics.regex");
+  const auto regex = Regex::compile(pattern.empty() ? ".*" : pattern);
+  for (const Grant& grant : Grants(grants)) {
+    if (!is_prefix(grant)) continue;
+    const std::string prefix = grant.name.substr(0, grant.name.size() - any_suffix.size());
+    for (const std::string& topic : topics)
+      if (topic.starts_with(prefix) && (!regex || regex->matches(topic).value_or(true)))
+        grants.push_back({grant.operation, grant.resource, topic});
+  }
+}
+
+// It does not name the topic, which the user may not be allowed to see.
+std::string excluded_topic_message(const std::string& user) {
+  return user + " may not use every topic that the connector's pattern or prefix covers.";
+}
+
+std::vector<services::Permission> as_permissions(const Grants& grants) {
+  std::vector<services::Permission> permissions;
+  for (const auto& [operation, resource, name] : grants) permissions.push_back({operation, resource, name});
+  return permissions;
+}
+
+}  // namespace
+
+void Owners::start() {
+  if (!context_.requires_login()) return;
+  task_ = context_.runtime().create_task([this] { return check(); });
+  task_.wake();
+}
+
+ApiResult<Owners::Topics> Owners::list_topics() {
+  std::unique_lock lock(mutex_);
+  if (!admin_) {
+    auto opened =
+        kafka::Admin::open(with_defaults(worker_.environment().worker.admin,
+                                         {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
+                           context_.runtime());
+    if (!opened) return api_error(500, opened.error().text);
+    admin_ = std::move(*opened);
+  }
+  kafka::Admin& admin = *admin_;
+  lock.unlock();
+  auto topics = admin.list_topics();
+  if (!topics) return api_error(503, "Cannot list the topics: " + topics.error().text);
+  return std::move(*topics);
+}
+
+ApiResult<> Owners::require_uses(const services::User& user, const ConnectorConfig& parsed) {
+  Grants uses = uses_of(parsed);
+  if (uses.size() > max_grants)
+    return api_error(400, fmt::format("A restricted connector may name at most {} topics", max_grants));
+  for (const auto& permission : as_permissions(uses)) HW_TRY(require(user, permission));
+  HW_ASSIGN(const Topics topics, list_topics());
+  // The worker creates the topics that it writes to.
+  for (const Grant& use : uses) {
+    if (use.operation != AclOperation::write || std::ranges::count(topics, use.name) > 0) continue;
+    if (!require(user, {AclOperation::create, AclResource::cluster, {}}))
+      HW_TRY(require(user, {AclOperation::create, AclResource::topic, use.name}));
+  }
+  const std::size_t named = uses.size();
+  add_matching(uses, parsed.common.values(), topics);
+  for (const auto& [operation, resource, name] : std::span(uses).subspan(named)) {
+    ApiResult<> allowed = require(user, {operation, resource, name});
+    if (!allowed && allowed.error().status == 403) allowed.error().text = excluded_topic_message(user.principal());
+    HW_TRY(allowed);
+  }
+  return {};
+}
+
+ApiResult<> Owners::check_share(const std::string& user, const std::string& name, int tasks) const {
+  const TaskEnvironment& environment = worker_.environment();
+  std::size_t all_connectors = 1;
+  auto all_tasks = static_cast<std::size_t>(tasks);
+  for (const auto& [other, state] : environment.configs.snapshot().connectors) {
+    if (other == name || state->owner.principal != user) continue;
+    ++all_connectors;
+    // A stopped connector has no tasks, but gets them when it is resumed.
+    all_tasks += state->target == TargetState::stopped
+                     ? whole_number<std::size_t>(trimmed_value(state->config, "tasks.max")).value_or(1)
+                     : state->tasks.size();
+  }
+  const auto refuse = [&](std::string_view what, std::size_t limit) {
+    return api_error(
+        403,
+        fmt::format("{0} may own at most {1} {2}. Delete a connector, or raise highwater.connect.max.{2}.per.user.",
+                    user, limit, what));
+  };
+  const WorkerConfig& worker = environment.worker;
+  if (all_connectors > worker.max_connectors_per_user) return refuse("connectors", worker.max_connectors_per_user);
+  if (all_tasks > worker.max_tasks_per_user) return refuse("tasks", worker.max_tasks_per_user);
+  return {};
+}
+
+ApiResult<Owner> Owners::record(const services::User& user, std::span<const services::Permission> permissions) {
+  const auto recorded = rights_.record(user, permissions);
+  if (!recorded) return api_error(503, recorded.error().text);
+  return Owner{user.principal(), recorded->grants.empty() ? Json() : recorded->to_json()};
+}
+
+ApiResult<Owner> Owners::approve(const services::User& user, const ConnectorState* before,
+                                 const ConnectorConfig& parsed, int tasks) {
+  if (user.is_anonymous()) return Owner();
+  HW_ASSIGN(const bool is_operator, has_cluster_right(user, Use::change));
+  if (is_operator && parsed.is_restricted && before != nullptr && is_restricted(*before) &&
+      before->owner.principal != user.principal()) {
+    // An operator who adjusts a team's connector does not lend it any right.
+    Owner owner = before->owner;
+    OwnerGrants grants = OwnerGrants::from_json(owner.grants);
+    grants.grants = uses_of(parsed);
+    if (!owner.grants.is_null()) owner.grants = grants.to_json();
+    return owner;
+  }
+  if (is_operator) return record(user, std::vector{cluster_permission(Use::change)});
+  if (!parsed.is_restricted) return api_error(403, services::denial_message(user, cluster_permission(Use::change)));
+  const std::string& name = parsed.common.text("name");
+  HW_TRY(require_connector(user, Use::change, name, before));
+  HW_TRY(require_uses(user, parsed));
+  HW_TRY(check_share(user.principal(), name, tasks));
+  return record(user, as_permissions(uses_of(parsed)));
+}
+
+ApiResult<std::string> Owners::find_loss(const ConnectorState& state) {
+  std::optional<Topics> topics;
+  return find_loss(state, topics);
+}
+
+ApiResult<std::string> Owners::find_loss(const ConnectorState& state, std::optional<Topics>& topics) {
+  if (state.owner.grants.is_null()) return "";
+  OwnerGrants grants = OwnerGrants::from_json(state.owner.grants);
+  auto loss = rights_.find_loss(grants);
+  if (loss && !*loss && std::ranges::any_of(grants.grants, is_prefix)) {
+    if (!topics) {
+      HW_ASSIGN(topics, list_topics());
+    }
+    add_matching(grants.grants, state.config, *topics);
+    loss = rights_.find_loss(grants);
+    if (loss && *loss) return excluded_topic_message(grants.principal);
+  }
+  if (!loss) return api_error(503, loss.error().text);
+  return loss->value_or("");
+}
+
+kafka::Milliseconds Owners::check() {
+  if (!worker_.view()->is_leader) return follower_interval;
+  const kafka::BlockingScope blocking;
+  std::optional<Topics> topics;
+  for (const auto& [name, state] : worker_.environment().configs.snapshot().connectors) {
+    if (state->target != TargetState::started && state->pause_cause.empty()) continue;
+    const auto cause = find_loss(*state, topics);
+    if (!cause) break;
+    if (*cause == state->pause_cause) continue;
+    if (!cause->empty()) context_.log().warn("Pausing connector {}: {}", name, *cause);
+    if (const auto held = worker_.writer().hold(name, *state, *cause); !held && held.error().status != 404) {
+      context_.log().warn("Cannot pause or resume connector {}: {}", name, held.error().text);
+      break;
+    }
+  }
+  return std::max(shortest_interval, kafka::Milliseconds(context_.login_cache_time().nanoseconds / 1'000'000));
+}
+
+}  // namespace highwater::connect

@@ -1,0 +1,51 @@
+// Connectors use Kafka with the worker's credentials. This keeps them within the rights of their owners: it approves
+// configurations, and on the leader it pauses a connector while its owner lacks a right. Thread-safe; calls may block.
+#pragma once
+
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/connect/cluster/worker.h"
+#include "services/frame/owner_rights.h"
+
+namespace highwater::connect {
+
+class Owners {
+ public:
+  // Both outlive the object.
+  Owners(services::Context& context, Worker& worker) : context_(context), worker_(worker), rights_(context) {}
+
+  void start();
+  void stop() { task_.stop(); }
+  // Checks soon, as after a change.
+  void wake() const { task_.wake(); }
+
+  // For ConfigWriter::Change::approve.
+  ApiResult<Owner> approve(const services::User& user, const ConnectorState* before, const ConnectorConfig& parsed,
+                           int tasks);
+  // Fails unless the user may use the connector's topics and group.
+  ApiResult<> require_uses(const services::User& user, const ConnectorConfig& parsed);
+  // Which permission the owner has lost; empty if none.
+  ApiResult<std::string> find_loss(const ConnectorState& state);
+
+ private:
+  using Topics = std::vector<std::string>;
+
+  ApiResult<Topics> list_topics();
+  ApiResult<> check_share(const std::string& user, const std::string& name, int tasks) const;
+  ApiResult<Owner> record(const services::User& user, std::span<const services::Permission> permissions);
+  // `topics` is filled when it is first needed.
+  ApiResult<std::string> find_loss(const ConnectorState& state, std::optional<Topics>& topics);
+  kafka::Milliseconds check();
+
+  services::Context& context_;
+  Worker& worker_;
+  services::OwnerRights rights_;
+  std::mutex mutex_;  // guards the creation of admin_
+  std::optional<kafka::Admin> admin_;
+  kafka::Task task_;
+};
+
+}  // namespace highwater::connect
