@@ -51,14 +51,17 @@ Json Command::to_json() const {
   for (const auto& [name, value] : properties) stored.add(name, value);
   if (source) json.add("source", source_to_json(*source));
   if (!user.empty()) json.add("user", user);
+  if (!grants.is_null()) json.add("grants", grants);
   return json;
 }
 
 SqlResult<Command> Command::from_json(const Json& json) {
   if (json["format"].as_int() != command_format)
     return invalid("The command was written by a newer release or another product.");
-  Command command{
-      .statement = json["statement"].text(), .query_id = json["queryId"].text(), .user = json["user"].text()};
+  Command command{.statement = json["statement"].text(),
+                  .query_id = json["queryId"].text(),
+                  .user = json["user"].text(),
+                  .grants = json["grants"]};
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   if (json.contains("source")) {
     HW_ASSIGN(Source stored, source_from_json(json["source"]));
@@ -162,7 +165,7 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (!is_command(kind)) return invalid("This statement does not change the catalog.");
   if (defines_source(statement)) return define_source(statement, command);
   if (kind == StatementKind::drop_source) return drop_source(statement);
-  if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement);
+  if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement, command);
   if (kind == StatementKind::insert_select) {
     HW_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
     HW_TRY(check_insert_target(*target));
@@ -194,6 +197,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
   catalog_.sources[source->name] = source;
+  source_owners_.emplace(source->name, command.user);
   return applied;
 }
 
@@ -203,7 +207,8 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .properties = command.properties,
                         .target = target,
                         .sequence = applied_,
-                        .creator = command.user};
+                        .creator = command.user,
+                        .grants = command.grants};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
     HW_ASSIGN(query.plan,
@@ -239,11 +244,12 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (statement.delete_topic) HW_TRY(check_topic_deletion(*source, catalog_));
   if (own != nullptr) queries_.erase(queries_.find(own->id));
   catalog_.sources.erase(source->name);
+  source_owners_.erase(source->name);
   return Applied{.message = fmt::format("Source `{}` (topic: {}) was dropped.", source->name, source->topic),
                  .topic_to_delete = statement.delete_topic ? source : nullptr};
 }
 
-SqlResult<Applied> Engine::change_type(const Statement& statement) {
+SqlResult<Applied> Engine::change_type(const Statement& statement, const Command& command) {
   const bool creates = statement.kind == StatementKind::create_type;
   if (catalog_.types.contains(statement.name) == creates) {
     const std::string text =
@@ -253,11 +259,13 @@ SqlResult<Applied> Engine::change_type(const Statement& statement) {
   }
   if (!creates) {
     catalog_.types.erase(statement.name);
+    type_owners_.erase(statement.name);
     return Applied{fmt::format("Dropped type '{}'", statement.name)};
   }
   if (parse_schema("A " + statement.name)) return invalid(statement.name + " is a built-in type.");
   HW_ASSIGN(const Type type, catalog_.resolve(*statement.type));
   catalog_.types.emplace(statement.name, type);
+  type_owners_.emplace(statement.name, command.user);
   return Applied{fmt::format("Registered custom type with name '{}' and SQL type {}", statement.name, type.text())};
 }
 

@@ -25,6 +25,7 @@ struct Command {
   SourcePtr source;      // what a CREATE or ALTER defines, with inferred columns and schema ids
   std::string query_id;  // of the query that it starts or replaces
   std::string user;      // who sent it, as "User:alice"; empty without login
+  Json grants;           // that user's services::OwnerGrants for the query; null if no loss can be detected
 
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
@@ -42,7 +43,8 @@ struct PersistentQuery {
   std::uint64_t sequence = 0;        // of the command that first created it; tells apart two uses of one QUERY_ID
   bool paused = false;
   std::uint64_t resumes = 0;  // each RESUME also restarts a query that has failed
-  std::string creator;        // Command::user of its current statement
+  std::string creator;        // Command::user of its current statement; the owner
+  Json grants;                // Command::grants of the same
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;
@@ -84,6 +86,9 @@ class Engine {
   const std::map<std::string, PersistentQuery>& queries() const { return queries_; }
   // The query that CREATE ... AS SELECT or CREATE SOURCE TABLE started for a source, or null.
   const PersistentQuery* query_of(const std::string& source) const;
+  // Command::user of the statement that created the source or type; empty if unknown.
+  std::string source_owner(const std::string& name) const { return property_or(source_owners_, name, ""); }
+  std::string type_owner(const std::string& name) const { return property_or(type_owners_, name, ""); }
   // Set by ALTER SYSTEM.
   const Properties& system_properties() const { return system_properties_; }
 
@@ -95,11 +100,12 @@ class Engine {
   SqlResult<Applied> define_source(const Statement& statement, const Command& command);
   SqlResult<Applied> start_query(const Statement& statement, const Command& command, const SourcePtr& target);
   SqlResult<Applied> drop_source(const Statement& statement);
-  SqlResult<Applied> change_type(const Statement& statement);
+  SqlResult<Applied> change_type(const Statement& statement, const Command& command);
   SqlResult<Applied> control_queries(const Statement& statement);
 
   Catalog catalog_;
   std::map<std::string, PersistentQuery> queries_;
+  Properties source_owners_, type_owners_;  // an entry for each name in catalog_
   Properties system_properties_;
   std::uint64_t applied_ = 0;
 };

@@ -5,22 +5,31 @@
 #include "foundation/crypto/base64.h"
 #include "foundation/crypto/secrets.h"
 #include "services/sql/runtime/cluster.h"
-#include "services/sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {
 
+using kafka::Milliseconds;
+
 constexpr std::size_t max_outcomes = 1000;
 constexpr std::size_t max_command_bytes = 8 << 20;
-constexpr kafka::Milliseconds submit_limit{30'000};
+constexpr Milliseconds submit_limit{30'000};
+constexpr Milliseconds key_delay_limit{3000};  // until every broker knows a new key topic
+constexpr Milliseconds retry_interval{500};
+// Releases that know no signatures must stop at a signed command: they would apply stray records and write unsigned
+// ones.
+constexpr int unsigned_format = 1;
+constexpr int signed_format = 2;
+constexpr std::string_view seal_id = "seal";
+constexpr std::string_view upgrade_hint = " Upgrade this server, or choose another ksql.service.id.";
 
-std::string encode(const Submission& submission, const std::string& request) {
+Json to_json(const Submission& submission, const std::string& request) {
   Json json = submission.command.to_json();
   json.add("request", request);
   Json& offsets = json.add("startOffsets", Json::array());
   for (const auto& [partition, position] : submission.start_offsets)
     offsets.push(Json::array({partition.topic, partition.index, position.offset, position.topic_id}));
-  return json.dump();
+  return json;
 }
 
 std::shared_ptr<const StartPositions> decode_offsets(const Json& list) {
@@ -42,8 +51,9 @@ Result<void> CommandLog::open(std::function<void()> on_change, std::function<voi
                                     .retention = services::TopicLogOptions::Retention::keep_all,
                                     .topic_config = {{"max.message.bytes", std::to_string(2 * max_command_bytes)}},
                                     .client = settings_.client,
-                                    .timeout = kafka::Milliseconds(15'000),
-                                    .on_record = [this](const kafka::Received& record) { apply(record); },
+                                    .runtime = settings_.runtime,
+                                    .timeout = Milliseconds(15'000),
+                                    .on_record = [this](const kafka::Received& record) { read(record); },
                                     .on_failure = std::move(on_failure)};
   options.client["max.request.size"] = std::to_string(2 * max_command_bytes);
   if (settings_.command_replicas > 0) options.replicas = static_cast<std::int16_t>(settings_.command_replicas);
@@ -53,27 +63,98 @@ Result<void> CommandLog::open(std::function<void()> on_change, std::function<voi
   return {};
 }
 
-void CommandLog::apply(const kafka::Received& record) {
-  const Json json = Json::parse(record.value.value_or("")).value_or(Json());
+void CommandLog::start() {
+  log_->start();
+  if (!settings_.signs_commands) return;
+  sealer_ = settings_.runtime.create_task([this] { return seal(); });
+  sealer_.wake();
+}
+
+void CommandLog::stop() {
+  stopped_.stop();
+  log_->stop();
+  sealer_.stop();
+}
+
+CommandLog::Trust CommandLog::trust() const {
+  const std::lock_guard lock(mutex_);
+  return trust_;
+}
+
+void CommandLog::adopt_key(const CommandKey& key) {
+  const std::lock_guard lock(mutex_);
+  if (trust_.key) return;
+  trust_.key = key;
+  if (!key.adopts && state_.sequence >= 0 && unreadable_.empty())
+    unreadable_ = "An unsigned command was applied while another server turned signatures on. Restart this server.";
+}
+
+// Blocks the log while the cluster is down: without the key, no record can be judged.
+SqlResult<void> CommandLog::load_key(bool is_needed) {
+  const kafka::BlockingScope blocking;
+  const Deadline deadline(key_delay_limit);
+  const std::string context = "Cannot read the key in " + settings_.command_key_topic();
+  do {
+    const auto key = read_command_key(settings_, logger_);
+    if (key && *key) adopt_key(**key);
+    if (key && (*key || !is_needed)) return {};
+    if (key && deadline.has_passed()) return invalid(context + ": there is none. Restore that topic.");
+    if (key || key.error().is_transient()) continue;
+    // A server that never signs may have no right on that topic.
+    if (!is_needed && !settings_.signs_commands) return {};
+    return cluster_error(context, key.error());
+  } while (!stopped_.wait(retry_interval));
+  return unavailable("The server is stopping.");
+}
+
+void CommandLog::halt(const kafka::Received& record, std::string_view reason) {
+  const std::lock_guard lock(mutex_);
+  unreadable_ = fmt::format("Cannot read offset {} of {}: {}", record.offset, record.topic, reason);
+  logger_.error("{}", unreadable_);
+}
+
+void CommandLog::read(const kafka::Received& record) {
+  if (!healthy()) return;
+  const std::string_view value = record.value.value_or("");
+  const bool claims_signature = !signature_of(value).empty();
+  // A key is written before any record that depends on it.
+  if (!trust().key && (!std::exchange(has_looked_for_key_, true) || claims_signature))
+    if (const auto loaded = load_key(claims_signature); !loaded) return halt(record, loaded.error().text);
+  const auto [key, previous] = trust();
+  const auto skip = [&](std::string_view reason) {
+    strays_.report(logger_, record.topic, record.partition, record.offset, reason);
+  };
+  const bool is_signed = key && key->verify(previous, record.key.value_or(""), value);
+  if (!is_signed && key && (!key->adopts || !previous.empty()))
+    return skip("no server signed it for this place in the topic");
+  Json json = Json::parse(value).value_or(Json());
+  if (!is_signed && !json.contains("format") && !json.contains("statement")) return skip("it is not a command");
+  if (is_signed) json.set("format", json["format"].as_int() == signed_format ? Json(unsigned_format) : Json());
   const SqlResult<Command> command = Command::from_json(json);
+  if (!command) return halt(record, command.error().text + std::string(upgrade_hint));
+  apply(record, *command, json, is_signed ? signature_of(value) : "");
+}
+
+void CommandLog::apply(const kafka::Received& record, const Command& command, const Json& json,
+                       std::string_view signature) {
   std::unique_lock lock(mutex_);
-  if (!unreadable_.empty()) return;
-  if (!command) {
-    unreadable_ = fmt::format("Cannot read offset {} of {}: {} Upgrade this server, or choose another ksql.service.id.",
-                              record.offset, record.topic, command.error().text);
-    return logger_.error("{}", unreadable_);
+  trust_.signature = signature;
+  const bool is_own = json["request"].text() == own_request_;
+  if (record.key == seal_id) {
+    if (is_own) own_outcome_.emplace();
+    return;
   }
-  const bool is_new_query = !command->query_id.empty() && !state_.engine.queries().contains(command->query_id);
-  const CommandOutcome outcome{std::string(record.key.value_or("")), state_.engine.apply(*command), command->query_id,
+  const bool is_new_query = !command.query_id.empty() && !state_.engine.queries().contains(command.query_id);
+  const CommandOutcome outcome{std::string(record.key.value_or("")), state_.engine.apply(command), command.query_id,
                                record.offset};
   if (!outcome.applied)
     logger_.error("Skipping the command at offset {}: {}", record.offset, outcome.applied.error().message());
-  if (is_new_query) state_.start_offsets[command->query_id] = decode_offsets(json["startOffsets"]);
+  if (is_new_query) state_.start_offsets[command.query_id] = decode_offsets(json["startOffsets"]);
   std::erase_if(state_.start_offsets,
                 [&](const auto& entry) { return !state_.engine.queries().contains(entry.first); });
   state_.sequence = record.offset;
   snapshot_.reset();
-  if (json["request"].text() == own_request_) own_outcome_ = outcome;
+  if (is_own) own_outcome_ = outcome;
   outcomes_.push_back(outcome);
   if (outcomes_.size() > max_outcomes) outcomes_.pop_front();
   lock.unlock();
@@ -108,10 +189,36 @@ std::optional<CommandOutcome> CommandLog::own_outcome() const {
   return own_outcome_;
 }
 
+// The key comes before the command topic, so that a new topic never accepts an unsigned record.
+SqlResult<void> CommandLog::ensure_key() {
+  if (!settings_.signs_commands || trust().key) return {};
+  HW_TRY(latest_state());
+  HW_TRY(healthy());
+  const auto key = create_command_key(settings_, logger_, log_->position() > 0);
+  if (!key) return unavailable(fmt::format("Cannot write to {}: {}", settings_.command_key_topic(), key.error().text));
+  adopt_key(*key);
+  return {};
+}
+
+// Ends the time in which an existing topic accepts unsigned records, without waiting for the next statement.
+Milliseconds CommandLog::seal() {
+  if (!trust().signature.empty() || !healthy()) return kafka::Task::until_woken;
+  if (!replayed() || !log_->exists()) return retry_interval;
+  const kafka::BlockingScope blocking;
+  const auto sealed = submit([this](const Engine&) -> SqlResult<Submission> {
+    if (!trust().signature.empty()) return invalid("A signed command came first.");
+    return Submission{std::string(seal_id)};
+  });
+  if (!trust().signature.empty() || stopped_.wait({})) return kafka::Task::until_woken;
+  if (!sealed) logger_.warn("The command topic still accepts unsigned records. {}", sealed.error().text);
+  return 10 * retry_interval;
+}
+
 SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare) {
   const Deadline deadline(submit_limit);
   const std::string request = crypto::encode_base64url(crypto::secure_random(16));
   const std::lock_guard writing(writing_);
+  HW_TRY(ensure_key());
   {
     const std::lock_guard lock(mutex_);
     own_request_ = request;
@@ -119,7 +226,7 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
   }
   bool is_in_doubt = false;
   kafka::Error last{.kind = kafka::Error::Kind::timed_out, .text = "other statements took too long"};
-  for (StopSignal timer; !deadline.has_passed();) {
+  while (!deadline.has_passed()) {
     if (!writer_) {
       auto fenced = log_->fence(settings_.prefix());
       if (const auto outcome = own_outcome()) return *outcome;
@@ -132,17 +239,21 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
       is_in_doubt = false;
     }
     HW_TRY(healthy());
+    const auto [key, previous] = trust();
     HW_ASSIGN(const Submission submission, prepare(state()->engine));
-    const services::LogRecord record{submission.id, encode(submission, request)};
+    Json json = to_json(submission, request);
+    if (key) json.set("format", signed_format);
+    const services::LogRecord record{submission.id,
+                                     key ? key->sign(previous, submission.id, json.dump()) : json.dump()};
     if (record.value->size() > max_command_bytes) return invalid("The statement and its columns exceed 8 MiB.");
     const auto written = writer_->write({&record, 1});
     if (!written) writer_.reset();
     if (const auto outcome = own_outcome()) return *outcome;
-    if (written) continue;  // an unreadable command came first
+    if (written) continue;  // an unreadable command came first, or the signature is outdated
     last = written.error();
     is_in_doubt = true;
     // A random delay keeps two servers from fencing each other forever.
-    timer.wait(kafka::Milliseconds(static_cast<unsigned char>(crypto::secure_random(1)[0]) / 2));
+    stopped_.wait(Milliseconds(static_cast<unsigned char>(crypto::secure_random(1)[0]) / 2));
   }
   return unavailable(fmt::format("Cannot write to {}: {}{}", settings_.command_topic(), last.text,
                                  is_in_doubt ? ". The statement may still take effect." : ""));

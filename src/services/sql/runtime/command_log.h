@@ -1,5 +1,6 @@
 // The statements of all servers with one ksql.service.id, in the command topic (docs/formats/sql.md). A write is
-// fenced, so it succeeds only if it was prepared on the complete log. Thread-safe.
+// fenced, so it succeeds only if it was prepared on the complete log. Records that no server wrote are skipped.
+// Thread-safe.
 #pragma once
 
 #include <deque>
@@ -11,7 +12,10 @@
 #include <string>
 
 #include "services/sql/engine/engine.h"
+#include "services/sql/runtime/command_key.h"
 #include "services/sql/runtime/settings.h"
+#include "services/sql/runtime/threads.h"
+#include "services/topic_log/stray_records.h"
 #include "services/topic_log/topic_log.h"
 
 namespace highwater::sql {
@@ -45,8 +49,8 @@ class CommandLog {
 
   // Does not connect. `on_change` runs on the log's thread after each command.
   Result<void> open(std::function<void()> on_change, std::function<void(const std::string&)> on_failure);
-  void start() { log_->start(); }
-  void stop() { log_->stop(); }
+  void start();
+  void stop();
 
   // Whether the first replay is complete.
   SqlResult<void> replayed() const;
@@ -59,16 +63,34 @@ class CommandLog {
   SqlResult<CommandOutcome> submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
+  std::uint64_t stray_records() const { return strays_.count(); }
 
  private:
-  void apply(const kafka::Received& record);
+  // The key never changes once it is known. After the first signed command, no unsigned one counts.
+  struct Trust {
+    std::optional<CommandKey> key;
+    std::string signature;  // of the last command that counted; empty before the first signed one
+  };
+
+  Trust trust() const;
+  void adopt_key(const CommandKey& key);
+  SqlResult<void> load_key(bool is_needed);
+  SqlResult<void> ensure_key();
+  kafka::Milliseconds seal();
+  void read(const kafka::Received& record);
+  void halt(const kafka::Received& record, std::string_view reason);
+  void apply(const kafka::Received& record, const Command& command, const Json& json, std::string_view signature);
   std::optional<CommandOutcome> own_outcome() const;
 
   const ServerSettings& settings_;
   Logger logger_;
   std::function<void()> on_change_;
+  StopSignal stopped_;
+  services::StrayRecords strays_;
+  bool has_looked_for_key_ = false;  // only for the log's task
 
   mutable std::mutex mutex_;
+  Trust trust_;
   LogState state_;
   mutable LogStatePtr snapshot_;  // of state_, made on demand so that a replay copies nothing
   std::deque<CommandOutcome> outcomes_;
@@ -79,6 +101,7 @@ class CommandLog {
   std::unique_ptr<services::TopicLog> log_;
   std::mutex writing_;
   std::optional<services::FencedWriter> writer_;
+  kafka::Task sealer_;
 };
 
 }  // namespace highwater::sql

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/whole_number.h"
 #include "http/url.h"
 #include "services/frame/client_settings.h"
 #include "services/sql/runtime/query_properties.h"
@@ -71,6 +72,18 @@ void read_streams(Settings& file, ServerSettings& settings) {
   if (const auto valid = streams::Settings::read(sample); !valid) file.reject(prefix + "*", valid.error().text);
 }
 
+// By default half of the server's limit.
+void read_user_limits(Settings& file, ServerSettings& settings) {
+  const auto read = [&](const std::string& kind, std::size_t total) {
+    return read_size(file, "highwater.sql.max." + kind + ".queries.per.user",
+                     static_cast<std::int64_t>((total + 1) / 2));
+  };
+  settings.max_push_queries_per_user = read("push", settings.max_push_queries);
+  settings.max_pull_queries_per_user = read("pull", settings.max_pull_queries);
+  const std::string total = property_or(settings.query_defaults, "ksql.query.persistent.active.limit", "1000");
+  settings.max_persistent_queries_per_user = read("persistent", whole_number<std::size_t>(total).value_or(0));
+}
+
 ProcessingLogSettings read_processing_log(Settings& file, const std::string& service_id) {
   const std::string prefix = "ksql.logging.processing.";
   const std::string stream = upper_case(file.text(prefix + "stream.name", "KSQL_PROCESSING_LOG"));
@@ -134,11 +147,12 @@ ServerSettings ServerSettings::read(services::Context& context) {
   settings.processing_log = read_processing_log(file, settings.service_id);
   if (file.choice("highwater.sql.command.permission", {"WRITE", "DESCRIBE"}) == "DESCRIBE")
     settings.command_permission = api::AclOperation::describe;
-  settings.registry_for = [registry = settings.registry](const std::string&) { return registry; };
+  settings.signs_commands = file.flag("highwater.sql.command.signing").value_or(context.requires_login());
   settings.client.erase("auto.offset.reset");
   settings.streams = settings.client;
   read_query_defaults(file, settings);
   read_streams(file, settings);
+  read_user_limits(file, settings);
   return settings;
 }
 

@@ -34,6 +34,11 @@ struct ServerSettings {
   kafka::Milliseconds pull_timeout{};
   std::size_t max_push_queries = 0;
   std::size_t max_pull_queries = 0;
+  // With login.
+  std::size_t max_push_queries_per_user = 0;
+  std::size_t max_pull_queries_per_user = 0;
+  std::size_t max_persistent_queries_per_user = 0;
+  bool signs_commands = false;  // creates a key if there is none; an existing one is always used
   std::size_t push_state_bytes = 0;
   api::AclOperation command_permission = api::AclOperation::write;  // on the command topic, to change the catalog
   ProcessingLogSettings processing_log;
@@ -49,6 +54,7 @@ struct ServerSettings {
   // Of all groups and internal topics.
   std::string prefix() const { return "_confluent-ksql-" + service_id; }
   std::string command_topic() const { return prefix() + "_command_topic"; }
+  std::string command_key_topic() const { return prefix() + "_command_key"; }
 };
 
 }  // namespace highwater::sql

@@ -1,6 +1,8 @@
 // Persistent queries run with the server's credentials, so whoever creates one needs the permissions that it uses.
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "services/sql/runtime/query_properties.h"
 #include "services/sql/server/statements.h"
 
@@ -9,6 +11,8 @@ namespace {
 
 using Kind = StatementKind;
 using Operation = api::AclOperation;
+
+std::unexpected<Error> denied(std::string text) { return std::unexpected(Error{ErrorKind::denied, std::move(text)}); }
 
 std::string command_id(const Statement& statement) {
   const Kind kind = statement.kind;
@@ -27,12 +31,12 @@ std::string command_id(const Statement& statement) {
 // The push query that a TERMINATE names, or null.
 OpenQueryPtr push_query_of(const Session& session, const Statement& statement) {
   OpenQueryPtr open = statement.kind == Kind::terminate ? session.backend.open_queries.find(statement.name) : nullptr;
-  return open && (open->query.plan || open->owner == session.user->id()) ? open : nullptr;
+  return open && (open->query.plan || open->owner == session.user->principal()) ? open : nullptr;
 }
 
 // Readers of the same topic must not end each other's queries.
 SqlResult<void> check_may_close(const Session& session, const OpenQuery& push) {
-  if (push.owner == session.user->id()) return {};
+  if (push.owner == session.user->principal()) return {};
   HW_TRY(session.require_command_permission());
   HW_TRY(session.rights().to_describe(push.query));
   for (const std::string& topic : push.query.topics()) HW_TRY(require(*session.user, Operation::write, topic));
@@ -54,6 +58,34 @@ SqlResult<std::vector<Statement>> narrow_all(const Session& session, const State
       parts.push_back({.kind = statement.kind, .text = fmt::format("{} `{}`;", verb, id), .name = id});
   }
   return parts;
+}
+
+SqlResult<void> check_query_share(const Session& session, const Engine& engine) {
+  const std::string& user = session.user->principal();
+  const std::size_t limit = session.backend.settings.max_persistent_queries_per_user;
+  const auto owned =
+      std::ranges::count_if(engine.queries(), [&](const auto& entry) { return entry.second.creator == user; });
+  if (session.user->is_anonymous() || std::cmp_less(owned, limit)) return {};
+  return denied(
+      fmt::format("{} may own at most {} persistent queries. Terminate one, or raise "
+                  "highwater.sql.max.persistent.queries.per.user.",
+                  user, limit));
+}
+
+// For what has no topic whose ACLs could decide.
+SqlResult<void> check_server_wide(const Session& session, const Statement& statement, const Engine& engine) {
+  const std::string owner = statement.kind == Kind::drop_type ? engine.type_owner(statement.name) : "";
+  if (statement.kind != Kind::alter_system && (owner.empty() || owner == session.user->principal())) return {};
+  return require(*session.user, Operation::alter_configs, session.backend.settings.command_topic());
+}
+
+// RESUME undoes a PAUSE, but must not report success while the query cannot run.
+SqlResult<void> check_not_held(const Session& session, const Statement& statement, const Engine& engine) {
+  const auto query = engine.queries().find(statement.name);
+  if (statement.kind != Kind::resume || query == engine.queries().end()) return {};
+  HW_ASSIGN(const std::string loss, session.backend.owners.find_loss(query->second));
+  if (loss.empty()) return {};
+  return denied(loss + " The query resumes when its owner has that right again, or when another user replaces it.");
 }
 
 SqlResult<void> check_permissions(const Session& session, const Command& command, const Applied& applied,
@@ -94,12 +126,16 @@ SqlResult<Applied> validate_one(const Session& session, const Statement& stateme
   const Rights rights(*session.user, engine);
   HW_TRY(rights.check_names(statement));
   HW_TRY(rights.to_change(statement));
+  HW_TRY(check_server_wide(session, statement, engine));
   if (statement.kind == Kind::alter_system) {
-    HW_TRY(require(*session.user, Operation::alter_configs, session.backend.settings.command_topic()));
     HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
     HW_TRY(rule->check(statement.value));
   }
-  HW_ASSIGN(const Command command, engine.prepare(statement, session.properties(), environment, Effects::skip));
+  HW_ASSIGN(Command command, engine.prepare(statement, session.properties(), environment, Effects::skip));
+  command.user = session.owner_name();
+  const auto replaced = engine.queries().find(command.query_id);
+  if (!command.query_id.empty() && (replaced == engine.queries().end() || replaced->second.creator != command.user))
+    HW_TRY(check_query_share(session, engine));
   HW_ASSIGN(Applied applied, engine.apply(command));
   HW_TRY(check_permissions(session, command, applied, engine));
   return applied;
@@ -121,8 +157,11 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     HW_TRY(validate_one(session, statement, copy, environment));
     Submission submission{command_id(statement)};
     HW_ASSIGN(submission.command, engine.prepare(statement, session.properties(), environment));
-    if (!session.user->is_anonymous()) submission.command.user = session.user->principal();
-    if (const std::string& id = submission.command.query_id; !id.empty() && !engine.queries().contains(id)) {
+    submission.command.user = session.owner_name();
+    const std::string& id = submission.command.query_id;
+    if (id.empty()) return submission;
+    HW_ASSIGN(submission.command.grants, backend.owners.record(*session.user, copy.queries().at(id)));
+    if (!engine.queries().contains(id)) {
       HW_ASSIGN(submission.start_offsets, start_offsets(*session.clients, copy.queries().at(id)));
     }
     return submission;
@@ -149,7 +188,11 @@ SqlResult<Applied> validate_command(const Session& session, const Statement& sta
 }
 
 SqlResult<Json> run_command(Session& session, const Statement& statement) {
-  if (!statement.all) return run_one(session, statement);
+  if (!statement.all) {
+    HW_ASSIGN(Json result, run_one(session, statement));
+    HW_TRY(check_not_held(session, statement, session.engine()));
+    return result;
+  }
   HW_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, session.engine()));
   for (const Statement& part : parts) {
     const SqlResult<Json> result = run_one(session, part);

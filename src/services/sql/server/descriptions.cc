@@ -42,7 +42,7 @@ QueryReport report_of(const Session& session, const PersistentQuery& query) {
   return query.target && !query.id.empty() ? session.backend.queries.report(query) : QueryReport();
 }
 
-Json creator_json(const PersistentQuery& query) { return query.creator.empty() ? Json() : Json(query.creator); }
+Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
 Json query_summary(const Session& session, const PersistentQuery& query) {
   const std::string state(state_name(query, report_of(session, query)));
@@ -52,7 +52,7 @@ Json query_summary(const Session& session, const PersistentQuery& query) {
                        {"id", query.id},
                        {"statusCount", Json::object({{state, 1}})},
                        {"queryType", query.target ? "PERSISTENT" : "PUSH"},
-                       {"creator", creator_json(query)},
+                       {"creator", text_or_null(query.creator)},
                        {"state", state}});
 }
 
@@ -93,7 +93,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"topology", topology},
                             {"executionPlan", query.plan->text()},
                             {"queryType", query.target ? "PERSISTENT" : "PUSH"},
-                            {"creator", creator_json(query)},
+                            {"creator", text_or_null(query.creator)},
                             {"state", is_running ? Json(state_name(query, report)) : Json()},
                             {"consumerGroupId", is_running && query.target ? application_id(settings, query) : ""},
                             {"tasksMetadata", tasks_json(report.status)}});
@@ -185,6 +185,7 @@ Json source_description(const Session& session, const Source& source, bool exten
                             {"keyFormat", format_name(source.key_format.kind)},
                             {"valueFormat", format_name(source.value_format.kind)},
                             {"topic", source.topic},
+                            {"creator", text_or_null(session.engine().source_owner(source.name))},
                             {"partitions", topic.partitions},
                             {"replication", topic.replicas},
                             {"statement", visible_statement(session, source)},
@@ -211,7 +212,7 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
     HW_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
     if (!is_visible) continue;
     HW_ASSIGN(Json item, statement.extended ? query_description(session, query) : query_summary(session, query));
-    list.push(std::move(item));
+    HW_TRY(session.append(list, std::move(item)));
   }
   if (statement.extended) return list_entity("query_descriptions", statement, "queryDescriptions", std::move(list));
   return list_entity("queries", statement, "queries", std::move(list));
@@ -227,7 +228,8 @@ SqlResult<Json> describe_sources(Session& session, const Statement& statement) {
   HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
   Json list = Json::array();
   for (const SourcePtr& source : sources)
-    if (source->kind == statement.source_kind) list.push(source_description(session, *source, statement.extended));
+    if (source->kind == statement.source_kind)
+      HW_TRY(session.append(list, source_description(session, *source, statement.extended)));
   return list_entity("source_descriptions", statement, "sourceDescriptions", std::move(list));
 }
 

@@ -26,7 +26,16 @@ std::optional<std::string_view> before_connector_config(std::string_view stateme
 
 int status_of(const Error& error) {
   if (error.kind == ErrorKind::denied) return 403;
+  if (error.kind == ErrorKind::too_large) return 413;
+  if (error.kind == ErrorKind::too_many) return 429;
   return error.kind == ErrorKind::unavailable ? 503 : 400;
+}
+
+std::unexpected<Error> rejected(const http::Rejection& rejection) {
+  if (rejection.status == 400) return invalid("The request is not JSON: " + rejection.message);
+  ErrorKind kind = rejection.status == 413 ? ErrorKind::too_large : ErrorKind::unavailable;
+  if (rejection.status == 429) kind = ErrorKind::too_many;
+  return std::unexpected(Error{kind, rejection.message});
 }
 
 Json error_json(int status, std::string_view message) {
@@ -39,7 +48,7 @@ http::Response generic_error(int status, std::string_view message) {
 
 http::Response generic_error(const Error& error) { return generic_error(status_of(error), error.message()); }
 
-http::Response statement_error(const Error& error, std::string_view statement, Json entities) {
+http::Response statement_error(const Error& error, std::string_view statement, std::string_view entities) {
   const int status = status_of(error);
   const char* prefix = error.kind == ErrorKind::not_implemented ? "Not implemented: " : "";
   std::string message = prefix + error.message();
@@ -51,12 +60,15 @@ http::Response statement_error(const Error& error, std::string_view statement, J
         error.kind == ErrorKind::syntax && quote != std::string::npos)
       message = message.substr(0, quote) + ".";
   }
-  Json body = Json::object({{"@type", "statement_error"},
-                            {"error_code", status == 400 ? 40001 : status * 100},
-                            {"message", message},
-                            {"statementText", text}});
-  body.add("entities", std::move(entities));
-  return http::Response::json(status, body);
+  const Json body = Json::object({{"@type", "statement_error"},
+                                  {"error_code", status == 400 ? 40001 : status * 100},
+                                  {"message", message},
+                                  {"statementText", text}});
+  http::Response response = http::Response::json(status, body);
+  response.body.pop_back();
+  response.body.reserve(response.body.size() + entities.size() + 16);
+  response.body.append(R"(,"entities":[)").append(entities).append("]}");
+  return response;
 }
 
 }  // namespace highwater::sql

@@ -3,7 +3,9 @@
 #include <array>
 #include <tuple>
 
+#include "http/server/json_body.h"
 #include "services/sql/runtime/query_properties.h"
+#include "services/sql/server/audit.h"
 #include "services/sql/server/errors.h"
 #include "services/sql/server/object_splitter.h"
 #include "services/sql/server/result_writer.h"
@@ -16,13 +18,19 @@ constexpr std::size_t max_row_bytes = 8 << 20;
 
 class BodyReader {
  public:
-  explicit BodyReader(http::Exchange& exchange) : exchange_(exchange) {}
+  explicit BodyReader(http::Exchange& exchange) : exchange_(exchange), memory_(exchange.request().reservation()) {}
 
   // Returns null at the end of the body.
   SqlResult<Json> next() {
     for (;;) {
       HW_ASSIGN(const std::optional<std::string> object, splitter_.next(rest_));
-      if (object) return parse_body(*object);
+      if (object) {
+        auto json = http::parse_json(*object, memory_);
+        if (!json) return rejected(json.error());
+        return std::move(*json);
+      }
+      if (splitter_.size() > memory_.bytes() / 2)
+        if (const auto reserved = memory_.resize(2 * splitter_.size()); !reserved) return rejected(reserved.error());
       buffer_.clear();
       const http::ReadStatus status = exchange_.read(buffer_, Duration::from_seconds(60));
       rest_ = buffer_;
@@ -34,6 +42,7 @@ class BodyReader {
 
  private:
   http::Exchange& exchange_;
+  http::Reservation memory_;  // for the current object
   ObjectSplitter splitter_{max_row_bytes};
   std::string buffer_;
   std::string_view rest_;
@@ -93,8 +102,11 @@ class RowWriter {
     const bool is_quoted =
         written.size() > 2 && (written[0] == '`' || written[0] == '"') && written.back() == written[0];
     const std::string name = is_quoted ? written.substr(1, written.size() - 2) : upper_case(written);
-    HW_ASSIGN(const SourcePtr target, session.rights().require_source(name, {}));
-    HW_TRY(check_may_insert(session, target->topic));
+    const Statement insert{.kind = StatementKind::insert_values, .name = name};
+    const SqlResult<SourcePtr> allowed = insert_target(session, insert);
+    audit(session, insert, allowed ? nullptr : &allowed.error());
+    if (!allowed) return std::unexpected(allowed.error());
+    const SourcePtr& target = *allowed;
     HW_ASSIGN(RowInserter inserter, RowInserter::open(target, session.registry));
     HW_ASSIGN(ProducerPtr producer, session.clients->producer_for(target->topic));
     return RowWriter(std::move(producer), target, std::move(inserter));
@@ -136,13 +148,16 @@ class RowWriter {
 
 }  // namespace
 
-SqlResult<void> check_may_insert(const Session& session, const std::string& topic) {
+SqlResult<SourcePtr> insert_target(const Session& session, const Statement& statement) {
+  HW_ASSIGN(SourcePtr target, session.rights().require_source(statement.name, statement.position));
+  const std::string& topic = target->topic;
   if (!is_enabled(session.properties(), "ksql.insert.into.values.enabled"))
     return invalid("This server takes no inserts: ksql.insert.into.values.enabled is false.");
   if (topic.starts_with("_confluent") || topic.starts_with("__") || topic == "_schemas" ||
       topic == session.backend.settings.processing_log.topic)
     return invalid("Cannot insert into the internal topic " + topic + ".");
-  return require(*session.user, api::AclOperation::write, topic);
+  HW_TRY(require(*session.user, api::AclOperation::write, topic));
+  return target;
 }
 
 void run_inserts(Backend& backend, const http::ExchangePtr& exchange) {

@@ -6,6 +6,7 @@
 namespace highwater::sql {
 
 void run_inserts(Backend& backend, const http::ExchangePtr& exchange);
-SqlResult<void> check_may_insert(const Session& session, const std::string& topic);
+// The source that the statement names, if the user may insert. Encoding a row may already register a schema.
+SqlResult<SourcePtr> insert_target(const Session& session, const Statement& statement);
 
 }  // namespace highwater::sql

@@ -18,6 +18,8 @@ class ObjectSplitter {
   // Consumes `bytes` up to the end of the next object, or all of them.
   SqlResult<std::optional<std::string>> next(std::string_view& bytes);
   bool is_inside_object() const { return depth_ > 0; }
+  // Of the unfinished object.
+  std::size_t size() const { return object_.size(); }
 
  private:
   std::size_t max_bytes_;

@@ -1,5 +1,9 @@
 #include "services/sql/server/open_queries.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
+
 namespace highwater::sql {
 
 void OpenQuery::close() {
@@ -7,17 +11,28 @@ void OpenQuery::close() {
   if (!exchange->is_writable()) exchange->abort();  // its thread is waiting for the client
 }
 
-bool OpenQueries::add(const OpenQueryPtr& open) {
+SqlResult<void> OpenQueries::add(const OpenQueryPtr& open) {
   const std::size_t kind = open->is_pull ? 1 : 0;
   const std::lock_guard lock(mutex_);
-  if (open_.at(kind) >= limits_.at(kind)) {
+  const auto refuse = [&](std::string text) {
     ++refused_.at(kind);
-    return false;
-  }
+    return std::unexpected(Error{ErrorKind::too_many, std::move(text)});
+  };
+  if (open_.at(kind) >= limits_.at(kind))
+    return refuse(fmt::format("Too many open queries. Close one, or raise {}.",
+                              open->is_pull ? "ksql.query.pull.max.concurrent.requests" : "ksql.max.push.queries"));
+  const auto is_alike = [&](const auto& entry) {
+    return entry.second->is_pull == open->is_pull && entry.second->owner == open->owner;
+  };
+  if (!open->query.creator.empty() &&
+      std::cmp_greater_equal(std::ranges::count_if(queries_, is_alike), user_limits_.at(kind)))
+    return refuse(fmt::format(
+        "{0} may have at most {1} open {2} queries. Close one, or raise highwater.sql.max.{2}.queries.per.user.",
+        open->owner, user_limits_.at(kind), open->is_pull ? "pull" : "push"));
   ++open_.at(kind);
   ++started_.at(kind);
   queries_[open->query.id] = open;
-  return true;
+  return {};
 }
 
 void OpenQueries::remove(const OpenQuery& open) {

@@ -12,13 +12,14 @@
 #include "foundation/metrics/text_writer.h"
 #include "http/server/exchange.h"
 #include "services/sql/engine/engine.h"
+#include "services/sql/runtime/settings.h"
 
 namespace highwater::sql {
 
 struct OpenQuery {
   PersistentQuery query;  // without a target; only a push query has a plan
   bool is_pull = false;
-  std::string owner;  // User::id()
+  std::string owner;  // User::principal()
   http::ExchangePtr exchange;
   std::atomic<bool> is_closed = false;
 
@@ -28,10 +29,12 @@ using OpenQueryPtr = std::shared_ptr<OpenQuery>;
 
 class OpenQueries {
  public:
-  OpenQueries(std::size_t max_push, std::size_t max_pull) : limits_{max_push, max_pull} {}
+  explicit OpenQueries(const ServerSettings& settings)
+      : limits_{settings.max_push_queries, settings.max_pull_queries},
+        user_limits_{settings.max_push_queries_per_user, settings.max_pull_queries_per_user} {}
 
-  // Returns false at the limit.
-  bool add(const OpenQueryPtr& open);
+  // Fails at a limit.
+  SqlResult<void> add(const OpenQueryPtr& open);
   void remove(const OpenQuery& open);
   OpenQueryPtr find(const std::string& id) const;
   std::vector<OpenQueryPtr> push_queries() const;
@@ -41,6 +44,7 @@ class OpenQueries {
   using Counts = std::array<std::size_t, 2>;  // push, pull
 
   Counts limits_;
+  Counts user_limits_;  // for queries with a creator
   mutable std::mutex mutex_;
   std::map<std::string, OpenQueryPtr> queries_;
   Counts open_{};

@@ -8,6 +8,7 @@
 #include "foundation/crypto/secrets.h"
 #include "services/sql/runtime/pull_query.h"
 #include "services/sql/runtime/query_properties.h"
+#include "services/sql/server/audit.h"
 #include "services/sql/server/errors.h"
 #include "services/sql/server/print.h"
 
@@ -56,8 +57,8 @@ class QueryRequest {
   QueryRequest(Session& session, const Statement& statement, const Json& body, ResultFormat format)
       : session_(session), backend_(session.backend), statement_(statement), body_(body), format_(format) {
     open_->query.statement = statement.text;
-    if (!session.user->is_anonymous()) open_->query.creator = session.user->principal();
-    open_->owner = session.user->id();
+    open_->query.creator = session.owner_name();
+    open_->owner = session.user->principal();
     open_->exchange = session.exchange;
   }
   QueryRequest(const QueryRequest&) = delete;
@@ -99,15 +100,14 @@ class QueryRequest {
   SqlResult<void> respond(std::string_view prefix, std::optional<std::int64_t> limit,
                           const std::function<SqlResult<void>(ResultWriter&)>& work) {
     open_->query.id = new_query_id(prefix);
-    if (!backend_.open_queries.add(open_)) {
-      const char* setting = open_->is_pull ? "ksql.query.pull.max.concurrent.requests" : "ksql.max.push.queries";
-      session_.exchange->respond(
-          generic_error(429, fmt::format("Too many open queries. Close one, or raise {}.", setting)));
+    if (const auto added = backend_.open_queries.add(open_); !added) {
+      session_.exchange->respond(generic_error(added.error()));
       return {};
     }
     ResultWriter writer(*open_, format_, limit);
     const SqlResult<void> result = work(writer);
     backend_.open_queries.remove(*open_);
+    if (!result) audit(session_, statement_, &result.error());
     writer.finish(result);
     return {};
   }
@@ -195,8 +195,8 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
           ? ResultFormat{ResultFormat::Items::internal, false, "application/octet-stream"}
           : ResultFormat::of(request);
   if (!format) return exchange->respond(generic_error(406, fmt::format("Accept {} or {}.", json_type, delimited_type)));
-  const SqlResult<Json> body = parse_body(request.body);
-  const auto texts = body ? statements_of(*body) : std::unexpected(body.error());
+  const SqlResult<Json> body = parse_body(request);
+  const auto texts = body ? statements_of(request, *body) : std::unexpected(body.error());
   if (!texts) return exchange->respond(generic_error(texts.error()));
   if (texts->size() != 1) return exchange->respond(generic_error(400, "Send exactly one SELECT or PRINT statement."));
   SqlResult<Session> session = Session::open(backend, exchange, *body);
@@ -204,14 +204,16 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   const SqlResult<Statement> statement = session->parse(texts->front());
   const SqlResult<void> result =
       statement ? QueryRequest(*session, *statement, *body, *format).run() : std::unexpected(statement.error());
-  if (!result) exchange->respond(statement_error(result.error(), texts->front().text));
+  if (result) return;
+  if (statement) audit(*session, *statement, &result.error());
+  exchange->respond(statement_error(result.error(), texts->front().text));
 }
 
 http::Response close_query(Backend& backend, const http::Request& request) {
-  const SqlResult<Json> body = parse_body(request.body);
+  const SqlResult<Json> body = parse_body(request);
   if (!body) return generic_error(body.error());
   const OpenQueryPtr open = backend.open_queries.find((*body)["queryId"].text());
-  if (!open || open->owner != services::user_of(request)->id())
+  if (!open || open->owner != services::user_of(request)->principal())
     return generic_error(400, "You have no open query with that queryId on this server.");
   open->close();
   return {};

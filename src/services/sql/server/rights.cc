@@ -32,6 +32,15 @@ SqlResult<std::set<std::string>> describable_topics(const services::User& user,
   return kept;
 }
 
+std::vector<services::Permission> permissions_of(const PersistentQuery& query) {
+  std::vector<services::Permission> all;
+  for (const auto& [alias, source] : query.plan->analysis.sources)
+    all.push_back({AclOperation::read, api::AclResource::topic, source->topic});
+  if (query.kind != PersistentQuery::Kind::source_table)
+    all.push_back({AclOperation::write, api::AclResource::topic, query.target->topic});
+  return all;
+}
+
 SqlResult<std::vector<SourcePtr>> Rights::visible_sources() const {
   std::vector<std::string> topics;
   for (const auto& [name, source] : engine_.catalog().sources) topics.push_back(source->topic);
@@ -86,6 +95,7 @@ SqlResult<void> Rights::check_names(const Statement& statement) const {
 }
 
 SqlResult<void> Rights::to_describe(const PersistentQuery& query) const {
+  if (query.creator == user_.principal()) return {};  // who must be able to learn why it was paused
   for (const std::string& topic : query.topics()) {
     HW_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, topic)));
     if (!is_visible) return hidden_from(user_, "all topics of the query");
@@ -99,12 +109,14 @@ SqlResult<void> Rights::to_read(const Plan& plan) const {
 }
 
 SqlResult<void> Rights::to_run(const PersistentQuery& query) const {
-  HW_TRY(to_read(*query.plan));
-  if (query.kind == PersistentQuery::Kind::source_table) return {};
-  return require(user_, AclOperation::write, query.target->topic);
+  for (const services::Permission& needed : permissions_of(query))
+    HW_TRY(require(user_, needed.operation, needed.name));
+  return {};
 }
 
 SqlResult<void> Rights::to_control(const PersistentQuery& query, StatementKind kind) const {
+  // An owner who has lost a right can still end the query.
+  if (kind != StatementKind::resume && query.creator == user_.principal()) return {};
   HW_TRY(to_describe(query));
   if (kind == StatementKind::resume || query.kind == PersistentQuery::Kind::source_table) return to_run(query);
   return require(user_, AclOperation::write, query.target->topic);
@@ -133,7 +145,9 @@ SqlResult<void> Rights::to_change(const Statement& statement) const {
   const bool drops = kind == StatementKind::drop_source;
   const SourcePtr source = engine_.catalog().find_source(statement.name);
   if (!source || (!drops && kind != StatementKind::alter_source && !statement.or_replace)) return {};
-  if (source->derived) HW_TRY(require(user_, AclOperation::write, source->topic));
+  const std::string owner = engine_.source_owner(source->name);
+  if (source->derived || (!owner.empty() && owner != user_.principal()))
+    HW_TRY(require(user_, AclOperation::write, source->topic));
   if (const PersistentQuery* own = engine_.query_of(source->name)) HW_TRY(to_control(*own, StatementKind::terminate));
   return drops ? check_no_hidden_users(*source) : SqlResult<void>();
 }

@@ -18,6 +18,9 @@ SqlResult<bool> is_granted(const SqlResult<void>& checked);
 // Those of `topics` that the user may describe.
 SqlResult<std::set<std::string>> describable_topics(const services::User& user, const std::vector<std::string>& topics);
 
+// What a persistent query does in its owner's name. The names point into `query`.
+std::vector<services::Permission> permissions_of(const PersistentQuery& query);
+
 class Rights {
  public:
   // Both outlive the object.

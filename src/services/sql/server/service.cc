@@ -33,15 +33,19 @@ class SqlService final : public services::Service {
     if (!probe) return failure(probe.error().text);
     auto service = std::make_unique<SqlService>(std::move(settings), *own, *probe, context);
     Backend& backend = service->backend_;
-    HW_TRY(backend.commands.open([&backend] { backend.queries.reconcile(); },
-                                 [&context](const std::string& reason) { context.fail(reason); }));
+    HW_TRY(backend.commands.open(
+        [&backend] {
+          backend.queries.reconcile();
+          backend.owners.wake();
+        },
+        [&context](const std::string& reason) { context.fail(reason); }));
     service->add_routes(context.router());
     return service;
   }
 
   Result<void> start() override {
+    backend_.owners.start(backend_.queries);
     backend_.commands.start();
-    backend_.queries.start();
     return {};
   }
 
@@ -56,6 +60,8 @@ class SqlService final : public services::Service {
     backend_.queries.write_metrics(out);
     backend_.open_queries.write_metrics(out);
     backend_.processing_log.write_metrics(out);
+    out.counter("highwater_sql_stray_records_total", "Records in the command topic that no server wrote.")
+        .add(backend_.commands.stray_records());
     out.gauge("highwater_sql_push_state_bytes", "State of all push queries.").add(backend_.push_state.used.load());
   }
 
@@ -63,6 +69,7 @@ class SqlService final : public services::Service {
     backend_.peers.cancel();
     backend_.connect.cancel();
     backend_.commands.stop();
+    backend_.owners.stop();
     backend_.queries.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
   }
@@ -70,14 +77,14 @@ class SqlService final : public services::Service {
  private:
   void add_routes(http::Router& router) {
     using http::ExchangePtr;
-    constexpr http::RouteOptions on_thread{.run = http::Run::thread};
+    constexpr http::RouteOptions on_thread{.run = http::Run::thread, .audit = http::Audit::denials};
     router.add_async(
         "POST", "/ksql", [this](const ExchangePtr& it) { it->respond(run_statements(backend_, it)); }, on_thread);
     for (const std::string_view path :
          {std::string_view("/query"), std::string_view("/query-stream"), forwarded_pull_path})
       router.add_async("POST", path, [this](const ExchangePtr& it) { run_query(backend_, it); }, on_thread);
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
-                     {.run = http::Run::thread, .body = http::Body::streamed});
+                     {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
     router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); });
     router.add("GET", "/", [](const Request&) { return Response{.status = 307, .headers = {{"Location", "/info"}}}; });
     router.add("GET", "/info", [this](const Request&) { return info(); });

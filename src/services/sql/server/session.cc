@@ -2,13 +2,43 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "http/server/json_body.h"
 #include "services/sql/runtime/query_properties.h"
+#include "services/sql/server/errors.h"
+#include "services/sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {
 
 constexpr std::size_t max_statements = 10'000;
 constexpr std::size_t max_variables = 1000;
+constexpr std::size_t bytes_per_token = 256;  // of a syntax tree
+
+SqlResult<void> as_error(const http::Rejection& rejection) { return rejected(rejection); }
+
+std::size_t memory_of(const Json& json) {
+  std::size_t bytes = sizeof(Json::Member) + json.text().size();
+  for (const Json& item : json.items()) bytes += memory_of(item);
+  for (const auto& [key, value] : json.members()) bytes += key.size() + memory_of(value);
+  return bytes;
+}
+
+// An estimate. Each character that a variable inserts may be a token.
+std::size_t memory_of(std::string_view statement, const Variables& variables) {
+  std::size_t tokens = 0;
+  for (Lexer lexer(statement); lexer.next().kind != TokenKind::end;) ++tokens;
+  std::size_t longest = 0;
+  for (const auto& [name, value] : variables) longest = std::max(longest, value.size());
+  tokens += longest * static_cast<std::size_t>(std::ranges::count(statement, '$'));
+  return 4 * statement.size() + bytes_per_token * std::min(tokens, max_statement_bytes / 2);
+}
+
+ServerSettings with_owners(ServerSettings settings, Owners* owners) {
+  settings.registry_for = [owners](const std::string& owner) { return owners->registry_for(owner); };
+  return settings;
+}
 
 SqlResult<std::span<const Json::Member>> scalars_of(const Json& body, std::string_view name) {
   const Json& object = body[name];
@@ -22,16 +52,18 @@ SqlResult<std::span<const Json::Member>> scalars_of(const Json& body, std::strin
 
 }  // namespace
 
-Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, const services::Context& context)
-    : settings(std::move(read_settings)),
+Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, services::Context& service)
+    : context(service),
+      settings(with_owners(std::move(read_settings), &owners)),
       clients(settings.client, settings.runtime),
       registry(settings.registry),
       peers(context.peer_client_options()),
       connect(settings.connect),
       processing_log(settings.processing_log, own_clients, context.log()),
       commands(settings, context.log()),
+      owners(context, commands, registry),
       queries(settings, commands, processing_log, context.log()),
-      open_queries(settings.max_push_queries, settings.max_pull_queries),
+      open_queries(settings),
       push_state{settings.push_state_bytes} {}
 
 SqlResult<Session> Session::open(Backend& backend, const http::ExchangePtr& exchange, const Json& body) {
@@ -67,7 +99,14 @@ Properties Session::properties() const {
 }
 
 SqlResult<Statement> Session::parse(const StatementText& text) const {
+  HW_TRY(memory->resize(memory_of(text.text, variables)).or_else(as_error));
   return parse_statement(text, is_enabled(properties(), "ksql.variable.substitution.enable") ? &variables : nullptr);
+}
+
+SqlResult<void> Session::append(Json& list, Json item) const {
+  HW_TRY(memory->grow(memory_of(item)).or_else(as_error));
+  list.push(std::move(item));
+  return {};
 }
 
 http::Headers Session::forwarded_headers() const {
@@ -81,16 +120,18 @@ SqlResult<void> Session::require_command_permission() const {
   return require(*user, backend.settings.command_permission, backend.settings.command_topic());
 }
 
-SqlResult<Json> parse_body(std::string_view text) {
-  Result<Json> body = Json::parse(text);
-  if (!body) return invalid("The request is not JSON: " + body.error().text);
+SqlResult<Json> parse_body(const http::Request& request) {
+  auto body = http::parse_json_body(request);
+  if (!body) return rejected(body.error());
   if (!body->is_object()) return invalid("The request must be a JSON object.");
   return std::move(*body);
 }
 
-SqlResult<std::vector<StatementText>> statements_of(const Json& body) {
+SqlResult<std::vector<StatementText>> statements_of(const http::Request& request, const Json& body) {
   const Json& script = body[body.contains("sql") ? "sql" : "ksql"];
   if (!script.is_string()) return invalid(R"(The request needs the statements as a string in "ksql" or "sql".)");
+  const auto most = static_cast<std::size_t>(std::ranges::count(script.text(), ';')) + 1;
+  HW_TRY(request.reserve(3 * most * sizeof(StatementText)).or_else(as_error));  // a vector doubles
   std::vector<StatementText> statements = split_statements(script.text());
   if (statements.size() <= max_statements) return statements;
   return invalid(fmt::format("A request may have at most {} statements.", max_statements));

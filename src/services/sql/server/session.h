@@ -5,6 +5,7 @@
 #include "services/sql/runtime/persistent_queries.h"
 #include "services/sql/runtime/push_query.h"
 #include "services/sql/server/open_queries.h"
+#include "services/sql/server/owners.h"
 #include "services/sql/server/registry_access.h"
 #include "services/sql/server/rights.h"
 #include "services/sql/syntax/parser.h"
@@ -13,8 +14,9 @@ namespace highwater::sql {
 
 // Thread-safe. In the order of construction.
 struct Backend {
-  Backend(ServerSettings read_settings, const ClientsPtr& own_clients, const services::Context& context);
+  Backend(ServerSettings read_settings, const ClientsPtr& own_clients, services::Context& service);
 
+  services::Context& context;
   const ServerSettings settings;
   ClientCache clients;
   RegistryAccess registry;
@@ -22,6 +24,7 @@ struct Backend {
   http::Client connect;
   ProcessingLogWriter processing_log;
   CommandLog commands;
+  Owners owners;
   PersistentQueries queries;
   OpenQueries open_queries;
   StateBudget push_state;
@@ -36,6 +39,8 @@ struct Session {
   LogStatePtr state;
   Properties overrides = {};
   Variables variables = {};
+  // For one statement at a time: its syntax tree, and its result until that is text.
+  std::shared_ptr<http::Reservation> memory = std::make_shared<http::Reservation>(exchange->request().reservation());
 
   // Reads the properties, the variables and commandSequenceNumber of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);
@@ -45,7 +50,12 @@ struct Session {
   SqlResult<void> refresh();
   // The server's file, then ALTER SYSTEM, then the request.
   Properties properties() const;
+  // Replaces the reservation of the previous statement.
   SqlResult<Statement> parse(const StatementText& text) const;
+  // Adds an item to a list whose length depends on the catalog, if there is memory for it.
+  SqlResult<void> append(Json& list, Json item) const;
+  // The principal; empty without login.
+  std::string owner_name() const { return user->is_anonymous() ? "" : user->principal(); }
   // For calls to other services on the user's behalf.
   http::Headers forwarded_headers() const;
 
@@ -56,9 +66,9 @@ struct Session {
 };
 
 // A request's body, which must be a JSON object.
-SqlResult<Json> parse_body(std::string_view text);
+SqlResult<Json> parse_body(const http::Request& request);
 // The statements of the member "ksql" or "sql".
-SqlResult<std::vector<StatementText>> statements_of(const Json& body);
+SqlResult<std::vector<StatementText>> statements_of(const http::Request& request, const Json& body);
 // A result of /ksql.
 Json entity(std::string_view type, const Statement& statement, std::initializer_list<Json::Member> members = {});
 Json list_entity(std::string_view type, const Statement& statement, std::string_view name, Json value);

@@ -1,8 +1,11 @@
 #include "services/sql/server/statements.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "services/sql/runtime/query_properties.h"
+#include "services/sql/server/audit.h"
 #include "services/sql/server/errors.h"
 #include "services/sql/server/inserts.h"
 
@@ -25,14 +28,8 @@ SqlResult<Json> change_session(Session& session, const Statement& statement) {
   return Json();
 }
 
-// Before the row is encoded, which may register a schema.
-SqlResult<void> check_insert(const Session& session, const Statement& statement) {
-  HW_ASSIGN(const SourcePtr target, session.rights().require_source(statement.name, statement.position));
-  return check_may_insert(session, target->topic);
-}
-
 SqlResult<Json> insert_values(Session& session, const Statement& statement) {
-  HW_TRY(check_insert(session, statement));
+  HW_TRY(insert_target(session, statement));
   HW_ASSIGN(const InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
   HW_ASSIGN(const ProducerPtr producer, session.clients->producer_for(record.topic));
   const auto delivered = producer->deliver(as_record(record));
@@ -86,13 +83,20 @@ class Validator {
 
   SqlResult<void> check(const StatementText& text) {
     HW_ASSIGN(const Statement statement, session_.parse(text));
+    const SqlResult<void> valid = check(statement);
+    if (!valid) audit(session_, statement, &valid.error());
+    return valid;
+  }
+
+ private:
+  SqlResult<void> check(const Statement& statement) {
     const Handler handler = handler_of(statement.kind);
     if (handler == change_session || handler == refuse) HW_TRY(handler(session_, statement));
     // Later statements may need what an ASSERT waits for.
     has_waited_ = has_waited_ || handler == assert_topic || handler == assert_schema;
     if (has_waited_) return {};
     if (handler == insert_values) {
-      HW_TRY(check_insert(session_, statement));
+      HW_TRY(insert_target(session_, statement));
       HW_TRY(evaluate_insert(statement, state_->engine.catalog()));
     }
     if (handler != run_command) return {};
@@ -101,17 +105,48 @@ class Validator {
     return {};
   }
 
- private:
   Session session_;
   std::shared_ptr<LogState> state_;
   ClusterEnvironment environment_;
   bool has_waited_ = false;
 };
 
-SqlResult<Json> run(Session& session, const StatementText& text) {
-  HW_ASSIGN(const Statement statement, session.parse(text));
-  return handler_of(statement.kind)(session, statement);
-}
+// The results of a request, which are kept as text because that is a tenth of their size as Json.
+class Results {
+ public:
+  explicit Results(const http::Request& request) : memory_(request.reservation()) {}
+
+  // A statement runs only if there is room for a small result, so that a change is never reported as refused.
+  SqlResult<void> run(Session& session, const StatementText& text) {
+    if (text_.size() > max_bytes)
+      return std::unexpected(
+          Error{ErrorKind::too_large,
+                fmt::format("The results of this request exceed {} MiB. Send the remaining statements in another one.",
+                            max_bytes >> 20)});
+    const std::size_t needed = copies * (text_.size() + 2 * text.text.size() + small_result_bytes);
+    if (const auto reserved = memory_.resize(needed); !reserved) return rejected(reserved.error());
+    HW_ASSIGN(const Statement statement, session.parse(text));
+    const SqlResult<Json> result = handler_of(statement.kind)(session, statement);
+    audit(session, statement, result ? nullptr : &result.error());
+    if (!result) return std::unexpected(result.error());
+    if (result->is_null()) return {};
+    if (!text_.empty()) text_ += ',';
+    result->dump_to(text_);
+    memory_.force(copies * text_.size());
+    return {};
+  }
+
+  // JSON values with commas between them.
+  const std::string& text() const { return text_; }
+
+ private:
+  static constexpr std::size_t max_bytes = 16 << 20;
+  static constexpr std::size_t small_result_bytes = 4096;
+  static constexpr std::size_t copies = 3;  // a string doubles, and the response copies it
+
+  http::Reservation memory_;
+  std::string text_;
+};
 
 // The server creates no topic before the first statement that stores something.
 SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts) {
@@ -138,9 +173,9 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
 }  // namespace
 
 http::Response run_statements(Backend& backend, const http::ExchangePtr& exchange) {
-  const SqlResult<Json> body = parse_body(exchange->request().body);
+  const SqlResult<Json> body = parse_body(exchange->request());
   if (!body) return generic_error(body.error());
-  const auto texts = statements_of(*body);
+  const auto texts = statements_of(exchange->request(), *body);
   if (!texts) return generic_error(texts.error());
   SqlResult<Session> session = Session::open(backend, exchange, *body);
   if (!session) return generic_error(session.error());
@@ -152,13 +187,11 @@ http::Response run_statements(Backend& backend, const http::ExchangePtr& exchang
     for (const StatementText& text : *texts)
       if (const auto valid = validator.check(text); !valid) return statement_error(valid.error(), text.text);
   }
-  Json entities = Json::array();
-  for (const StatementText& text : *texts) {
-    SqlResult<Json> result = run(*session, text);
-    if (!result) return statement_error(result.error(), text.text, std::move(entities));
-    if (!result->is_null()) entities.push(std::move(*result));
-  }
-  return http::Response::json(200, entities);
+  Results results(exchange->request());
+  for (const StatementText& text : *texts)
+    if (const auto done = results.run(*session, text); !done)
+      return statement_error(done.error(), text.text, results.text());
+  return {200, "application/json", fmt::format("[{}]", results.text())};
 }
 
 }  // namespace highwater::sql

@@ -22,6 +22,8 @@ enum class ErrorKind : std::uint8_t {
   not_implemented,  // valid in the dialect but missing here; never satisfies a test that expects an error
   unavailable,      // the cluster or the registry failed; a retry may succeed
   denied,           // the user lacks a permission
+  too_large,        // the request or its result exceeds a limit
+  too_many,         // the user's requests together exceed one
 };
 
 struct Error {

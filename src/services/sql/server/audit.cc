@@ -1,0 +1,46 @@
+#include "services/sql/server/audit.h"
+
+#include <fmt/core.h>
+
+#include "services/sql/syntax/lexer.h"
+
+namespace highwater::sql {
+namespace {
+
+using Kind = StatementKind;
+
+bool changes(Kind kind) {
+  return is_command(kind) || kind == Kind::insert_values || kind == Kind::create_connector ||
+         kind == Kind::drop_connector;
+}
+
+// The first keyword and the kind of object. The rest of the text may hold secrets and data.
+std::string action_of(const Statement& statement) {
+  const Kind kind = statement.kind;
+  std::string verb = upper_case(std::string(Lexer(statement.text).next().text));
+  if (kind == Kind::insert_values) return "INSERT VALUES";
+  if (kind == Kind::insert_select) return "INSERT SELECT";
+  if (kind == Kind::alter_system) return "ALTER SYSTEM";
+  if (kind == Kind::create_type || kind == Kind::drop_type) return verb + " TYPE";
+  if (kind >= Kind::describe_connector && kind <= Kind::drop_connector) return verb + " CONNECTOR";
+  if (!changes(kind) || !names_source(kind)) return verb;
+  return fmt::format("{} {}", verb, to_sql(statement.source_kind));
+}
+
+std::string object_of(const Statement& statement) {
+  if (statement.inner) return object_of(*statement.inner);
+  if (statement.all) return "ALL";
+  return statement.name.empty() && statement.query ? statement.query->from.name : statement.name;
+}
+
+}  // namespace
+
+void audit(const Session& session, const Statement& statement, const Error* error) {
+  using Outcome = services::AuditEvent::Outcome;
+  Outcome outcome = Outcome::done;
+  if (error != nullptr) outcome = error->kind == ErrorKind::denied ? Outcome::denied : Outcome::failed;
+  if (outcome == Outcome::denied || changes(statement.kind))
+    session.backend.context.audit(session.exchange->request(), {action_of(statement), object_of(statement), outcome});
+}
+
+}  // namespace highwater::sql

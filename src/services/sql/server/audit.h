@@ -1,0 +1,11 @@
+// The audit log's line for a statement.
+#pragma once
+
+#include "services/sql/server/session.h"
+
+namespace highwater::sql {
+
+// Writes one for a denial, and for every outcome of a statement that changes something. `error` is null on success.
+void audit(const Session& session, const Statement& statement, const Error* error);
+
+}  // namespace highwater::sql
