@@ -5,6 +5,7 @@
 #include "foundation/base/whole_number.h"
 #include "http/url.h"
 #include "services/frame/client_settings.h"
+#include "services/sql/plan/plan.h"
 #include "services/sql/runtime/query_properties.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/settings.h"
