@@ -16,7 +16,10 @@ constexpr std::size_t max_statements = 10'000;
 constexpr std::size_t max_variables = 1000;
 constexpr std::size_t bytes_per_token = 256;  // of a syntax tree
 
-SqlResult<void> as_error(const http::Rejection& rejection) { return rejected(rejection); }
+SqlResult<void> checked(const Result<void, http::Rejection>& reserved) {
+  if (!reserved) return rejected(reserved.error());
+  return {};
+}
 
 std::size_t memory_of(const Json& json) {
   std::size_t bytes = sizeof(Json::Member) + json.text().size();
@@ -99,12 +102,12 @@ Properties Session::properties() const {
 }
 
 SqlResult<Statement> Session::parse(const StatementText& text) const {
-  HW_TRY(memory->resize(memory_of(text.text, variables)).or_else(as_error));
+  HW_TRY(checked(memory->resize(memory_of(text.text, variables))));
   return parse_statement(text, is_enabled(properties(), "ksql.variable.substitution.enable") ? &variables : nullptr);
 }
 
 SqlResult<void> Session::append(Json& list, Json item) const {
-  HW_TRY(memory->grow(memory_of(item)).or_else(as_error));
+  HW_TRY(checked(memory->grow(memory_of(item))));
   list.push(std::move(item));
   return {};
 }
@@ -131,7 +134,7 @@ SqlResult<std::vector<StatementText>> statements_of(const http::Request& request
   const Json& script = body[body.contains("sql") ? "sql" : "ksql"];
   if (!script.is_string()) return invalid(R"(The request needs the statements as a string in "ksql" or "sql".)");
   const auto most = static_cast<std::size_t>(std::ranges::count(script.text(), ';')) + 1;
-  HW_TRY(request.reserve(3 * most * sizeof(StatementText)).or_else(as_error));  // a vector doubles
+  HW_TRY(checked(request.reserve(3 * most * sizeof(StatementText))));  // a vector doubles
   std::vector<StatementText> statements = split_statements(script.text());
   if (statements.size() <= max_statements) return statements;
   return invalid(fmt::format("A request may have at most {} statements.", max_statements));
