@@ -172,6 +172,11 @@ SqlResult<void> CommandLog::healthy() const {
   return {};
 }
 
+SqlResult<void> CommandLog::ready() const {
+  if (const auto health = log_->health(); !health) return unavailable(health.error().text);
+  return healthy();
+}
+
 LogStatePtr CommandLog::state() const {
   const std::lock_guard lock(mutex_);
   if (!snapshot_) snapshot_ = std::make_shared<LogState>(state_);

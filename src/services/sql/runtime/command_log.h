@@ -56,6 +56,8 @@ class CommandLog {
   SqlResult<void> replayed() const;
   // Fails after a command that this release cannot read. The state before it stays in use.
   SqlResult<void> healthy() const;
+  // Both of these, and the topic can still be read.
+  SqlResult<void> ready() const;
   LogStatePtr state() const;
   // Includes every command that was written before the call.
   SqlResult<LogStatePtr> latest_state();

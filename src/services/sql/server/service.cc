@@ -50,9 +50,7 @@ class SqlService final : public services::Service {
   }
 
   Result<void> ready() override {
-    SqlResult<void> result = backend_.commands.replayed();
-    if (result) result = backend_.commands.healthy();
-    if (!result) return failure(result.error().text);
+    if (const SqlResult<void> result = backend_.commands.ready(); !result) return failure(result.error().text);
     return {};
   }
 
