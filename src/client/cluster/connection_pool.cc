@@ -33,7 +33,9 @@ std::shared_ptr<link::Channel> ConnectionPool::hand_over(Connection* connection,
 
 std::shared_ptr<link::Channel> ConnectionPool::lend(const Borrower& borrower, const io::Address& address) {
   const auto found = peers_.find({address.host, address.port});
-  return found == peers_.end() ? nullptr : hand_over(find(found->second, borrower), borrower);
+  if (found == peers_.end()) return nullptr;
+  serve_waiters(found->second);  // they came first
+  return hand_over(find(found->second, borrower), borrower);
 }
 
 std::shared_ptr<link::Channel> ConnectionPool::lend_any(const Borrower& borrower) {
@@ -42,6 +44,7 @@ std::shared_ptr<link::Channel> ConnectionPool::lend_any(const Borrower& borrower
   };
   Connection* best = nullptr;
   for (auto& [place, peer] : peers_) {
+    serve_waiters(peer);
     Connection* const each = find(peer, borrower);
     if (each != nullptr && (best == nullptr || load(*each) < load(*best))) best = each;
   }

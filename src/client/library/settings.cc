@@ -84,10 +84,11 @@ std::string file_version(std::string_view path) {
   return fmt::format("{} {} {}.{}", file.st_ino, file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
 }
 
-// The settings that decide where a connection leads, whose it is, and how long it is kept.
+// The settings that decide where a connection leads, whose it is, and how long it may take to open and is kept.
 std::string identity_of(const Properties& settings) {
-  constexpr std::array prefixes{"bootstrap.", "security.",    "ssl.",       "sasl.",
-                                "socket.",    "connections.", "reconnect.", "metadata.recovery."};
+  constexpr std::array prefixes{"bootstrap.",        "security.",    "ssl.",       "sasl.",
+                                "socket.",           "connections.", "reconnect.", "metadata.recovery.",
+                                "request.timeout.ms"};
   std::string identity;
   for (const auto& [key, value] : settings) {
     if (std::ranges::none_of(prefixes, [&](const char* prefix) { return key.starts_with(prefix); })) continue;
