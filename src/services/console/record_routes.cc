@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <deque>
 
 #include "io/linux/clock.h"
@@ -74,9 +75,10 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, std::string_vie
 
   const std::string& name = call.request.parameter("name");
   const auto topic = call.topic(name);
-  if (!topic && topic_id && topic.error().status == 404) return refuse(topic_is_gone(name, false));
+  if (!topic && topic_id && topic.error().status == 404)
+    return refuse(topic_is_gone(name, kafka::TopicEvent::Kind::deleted));
   if (!topic) return std::unexpected(topic.error());
-  if (topic_id && topic_id != topic->id) return refuse(topic_is_gone(name, true));
+  if (topic_id && topic_id != topic->id) return refuse(topic_is_gone(name, kafka::TopicEvent::Kind::recreated));
   kafka::Partitions partitions = partitions_of(*topic);
   if (only) std::erase_if(partitions, [&](const auto& partition) { return partition.index != *only; });
   if (partitions.empty()) return refuse(404, "The topic has no such partition.");

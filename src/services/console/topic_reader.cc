@@ -8,7 +8,8 @@
 
 namespace highwater::console {
 
-kafka::Error topic_is_gone(std::string_view topic, bool is_recreated) {
+kafka::Error topic_is_gone(std::string_view topic, kafka::TopicEvent::Kind change) {
+  const bool is_recreated = change == kafka::TopicEvent::Kind::recreated;
   return {.kind = kafka::Error::Kind::refused,
           .code = api::wire_code(api::ErrorCode::unknown_topic_id),
           .text = fmt::format("Topic '{}' was deleted{}.", topic, is_recreated ? " and created again" : "")};
@@ -30,7 +31,7 @@ kafka::Result<TopicReader> TopicReader::open(kafka::Config config, const kafka::
   consumer->on_topic_event([](const kafka::TopicEvent& event) -> kafka::Result<void> {
     using enum kafka::TopicEvent::Kind;
     if (event.kind != deleted && event.kind != recreated) return {};
-    return std::unexpected(topic_is_gone(event.partition.topic, event.kind == recreated));
+    return std::unexpected(topic_is_gone(event.partition.topic, event.kind));
   });
   return TopicReader(std::move(*consumer), topic);
 }

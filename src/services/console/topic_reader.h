@@ -20,7 +20,7 @@ struct OffsetRange {
 using OffsetRanges = std::map<std::int32_t, OffsetRange>;  // by partition
 
 // For a topic that has been deleted while somebody looks at its records.
-kafka::Error topic_is_gone(std::string_view topic, bool is_recreated);
+kafka::Error topic_is_gone(std::string_view topic, kafka::TopicEvent::Kind change);
 bool is_topic_gone(const kafka::Error& error);
 
 class TopicReader {

@@ -1,6 +1,8 @@
 // POST /events/{topic}: plain JSON or JSON Lines, encoded by the topic's schema if it has one.
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "http/server/json_body.h"

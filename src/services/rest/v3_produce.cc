@@ -2,6 +2,7 @@
 // line in the response, in order. And records:batch, whose records have ids.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <set>
