@@ -14,7 +14,9 @@
 #include <shared_mutex>
 #include <utility>
 
+#include "client/consumer/consumer.h"
 #include "client/library/bulk_sender.h"
+#include "client/library/consumer_types.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
@@ -267,7 +269,15 @@ Result<void> ProducerBody::send_offsets(const Offsets& offsets, const Membership
   client::MemberIdentity who{.member_id = reader.member, .generation = reader.generation, .instance_id = {}};
   if (!reader.instance.empty()) who.instance_id = reader.instance;
   std::map<client::GroupPartition, client::OffsetToCommit> wanted;
-  for (const auto& [partition, offset] : offsets) wanted[from_program(partition)] = {.offset = offset, .metadata = {}};
+  for (const auto& [partition, offset] : offsets) {
+    client::OffsetToCommit& each = wanted[from_program(partition)];
+    each.offset = offset;
+    const auto limit = reader.limits.find(partition);
+    if (limit == reader.limits.end()) continue;
+    if (offset > limit->second.offset)
+      return std::unexpected(to_program(client::outdated_offset_error(from_program(partition), offset)));
+    each.topic_id = Uuid::from_text(limit->second.topic_id).value_or(Uuid());
+  }
   return ask(fmt::format("Sending offsets of group '{}'", reader.group),
              [&](client::Producer& producer) { return producer.send_offsets(reader.group, who, wanted); });
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/cluster/topic_id_check.h"
 #include "protocol/api/transaction_version.h"
 #include "protocol/messages/add_offsets_to_txn_request.h"
 #include "protocol/messages/add_offsets_to_txn_response.h"
@@ -11,6 +12,8 @@
 #include "protocol/messages/end_txn_response.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
+#include "protocol/messages/metadata_request.h"
+#include "protocol/messages/metadata_response.h"
 #include "protocol/messages/txn_offset_commit_request.h"
 #include "protocol/messages/txn_offset_commit_response.h"
 
@@ -193,15 +196,37 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
     group_ = std::make_unique<Coordinator>(*cluster_, CoordinatedKey::group, group);
   link::CallOptions options;
   if (!joins_) options.highest_version = offset_commit_before_joining;
-  const auto read_code = [](const messages::TxnOffsetCommitResponse& response) {
-    for (const auto& topic : response.topics)
-      for (const auto& partition : topic.partitions)
-        if (partition.error_code != 0) return api::error_from_wire(partition.error_code);
+  messages::MetadataRequest check = topic_id_request(offsets);
+  const bool has_ids = !check.topics->empty();
+  // A topic that a consumer has read is not too new for the coordinator, so waiting for it is pointless.
+  ErrorCode outdated = ErrorCode::none;
+  const auto read_code = [&](const messages::TxnOffsetCommitResponse& response) {
+    for (const auto& topic : response.topics) {
+      for (const auto& partition : topic.partitions) {
+        const ErrorCode code = api::error_from_wire(partition.error_code);
+        if (has_ids && code == ErrorCode::unknown_topic_or_partition) {
+          outdated = code;
+        } else if (code != ErrorCode::none) {
+          return code;
+        }
+      }
+    }
     return ErrorCode::none;
   };
   auto answer = co_await ask<messages::TxnOffsetCommitResponse>(*group_, std::move(request), options, read_code);
   if (!answer.has_value()) co_return std::unexpected(note_error(api::ApiKey::txn_offset_commit, answer.error()));
-  co_return ClientResult<void>{};
+  if (!has_ids) co_return ClientResult<void>{};
+  // TxnOffsetCommit has no topic ids. If they are unchanged afterwards, a later deletion removes the offsets.
+  const auto compare_ids = [&](const messages::MetadataResponse& response) {
+    if (const auto codes = outdated_offsets(offsets, response); !codes.empty()) outdated = codes.begin()->second;
+    return ErrorCode::none;
+  };
+  const link::CallOptions check_options;
+  auto checked = co_await ask<messages::MetadataResponse>(*group_, std::move(check), check_options, compare_ids);
+  if (checked && outdated == ErrorCode::none) co_return ClientResult<void>{};
+  const ClientError error = checked ? ClientError::of(outdated) : checked.error();
+  fail(code_of(error));
+  co_return std::unexpected(error);
 }
 
 io::Task<ClientResult<void>> Transactions::end(End end) {
