@@ -15,7 +15,7 @@ COPY --from=build /source/build/deb/highwater_*.deb /tmp/
 RUN groupadd --gid 1000 highwater \
  && useradd --uid 1000 --gid 1000 --home-dir /var/lib/highwater --shell /usr/sbin/nologin highwater \
  && apt-get update \
- && apt-get install -y --no-install-recommends systemd-standalone-sysusers ca-certificates libcurl4 libgssapi-krb5-2 /tmp/highwater_*.deb \
+ && apt-get install -y --no-install-recommends systemd-standalone-sysusers ca-certificates libcurl4 libgssapi-krb5-2 libldap-2.5-0 /tmp/highwater_*.deb \
  && rm -rf /tmp/highwater_*.deb /var/lib/apt/lists/* \
  && install -d -o 1000 -g 1000 /var/lib/highwater
 # The paths of Apache's image, which compose files use in volumes, commands and health checks.

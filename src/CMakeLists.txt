@@ -48,10 +48,12 @@ highwater_room(io/sim DEPS foundation/base io LIBRARIES PkgConfig::XXHASH)
 highwater_room(link DEPS foundation/base foundation/wire protocol/api protocol/messages io io/tls TEST_DEPS io/sim)
 highwater_room(io/linux DEPS foundation/base io LIBRARIES PkgConfig::URING Threads::Threads)
 highwater_room(io/linux/identity DEPS foundation/base io LIBRARIES Threads::Threads ${CMAKE_DL_LIBS} TEST_DEPS io/linux)
+pkg_check_modules(LDAP REQUIRED ldap)  # for its headers: the library is loaded on first use
+highwater_room(io/linux/ldap DEPS io/linux io/linux/identity io/tls)
 highwater_room(auth/providers DEPS foundation/base foundation/regex machines/sasl io/linux/identity)
 highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/identity)
 highwater_room(auth/client DEPS foundation/crypto foundation/json machines/sasl io io/tls io/linux/identity auth/settings)
-highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity auth/settings)
+highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity io/linux/ldap auth/settings)
 highwater_room(engine/routing DEPS foundation/base io)
 highwater_room(engine/storage DEPS foundation/base foundation/compress foundation/crypto protocol/records machines/configs machines/log io
   TEST_DEPS io/sim io/linux)

@@ -1,12 +1,16 @@
 #include "auth/server/sasl_listener.h"
 
+#include "auth/server/ldap_authenticator.h"
 #include "auth/settings/sasl_settings.h"
+#include "machines/sasl/ldap_settings.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {
 
 AuthenticatorResult create_authenticator(const SaslSettings& settings, const Logger& log) {
+  if (settings.text("sasl.server.callback.handler.class") == sasl::ldap_handler_class)
+    return ldap_authenticator(settings, log);
   if (settings.mechanism() == sasl::Mechanism::plain) return plain_authenticator(settings, log);
   if (settings.mechanism() == sasl::Mechanism::oauthbearer) return oauth_authenticator(settings, log);
   if (settings.mechanism() == sasl::Mechanism::gssapi) return kerberos_authenticator(settings);

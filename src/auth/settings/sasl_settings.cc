@@ -8,6 +8,7 @@
 #include "foundation/base/check.h"
 #include "foundation/base/whole_number.h"
 #include "io/linux/identity/local_sources.h"
+#include "machines/sasl/ldap_settings.h"
 #include "machines/sasl/text.h"
 
 namespace highwater::auth {
@@ -100,6 +101,15 @@ std::string SaslSettings::text(std::string_view key, std::string_view fallback) 
   return std::string(fallback);
 }
 
+Properties SaslSettings::with_prefix(std::string_view prefix) const {
+  Properties selected;
+  for (const std::string& scope : prefixes_)
+    for (const auto& [name, value] : *values_)
+      if (std::string_view key = name; sasl::consume(key, scope) && key.starts_with(prefix))
+        selected.emplace(key, value);
+  return selected;
+}
+
 double SaslSettings::number(std::string_view key) const {
   constexpr double largest = 1e12;  // 31 years in milliseconds: sums and nanoseconds do not overflow
   const NumberKey* row = std::ranges::find(number_keys, key, &NumberKey::name);
@@ -132,6 +142,11 @@ Result<void> SaslSettings::check_values() const {
   for (const auto& [key, known] : class_keys) {
     const std::string name = text(key);
     if (name.empty()) continue;
+    if (key == "sasl.server.callback.handler.class" && name == sasl::ldap_handler_class) {
+      if (mechanism_ == sasl::Mechanism::plain) continue;
+      return failure(
+          fmt::format("{}: LDAP checks only PLAIN logins; use the prefix listener.name.{}.plain", key, listener_));
+    }
     if (name.starts_with(security_package) && std::ranges::count(split_list(known), simple_class_name(key)) > 0)
       continue;
     return failure(fmt::format("{}: Highwater cannot run the Java class {}; built in are Kafka's {}", key,

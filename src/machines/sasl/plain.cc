@@ -1,5 +1,6 @@
 #include "machines/sasl/plain.h"
 
+#include "foundation/base/try.h"
 #include "foundation/crypto/secrets.h"
 #include "machines/sasl/text.h"
 
@@ -16,26 +17,35 @@ PlainAccounts::PlainAccounts(const LoginModule& entry) {
   }
 }
 
-ServerStep PlainAccounts::authenticate(std::string_view message) const {
+Result<PlainCredentials, Rejection> parse_plain_message(std::string_view message) {
   const auto parts = split(message, '\0', 4);
   if (parts.size() != 3) {
     return reject("malformed message",
                   "Invalid SASL/PLAIN response: expected 3 tokens, got " + std::to_string(parts.size()));
   }
-  const std::string_view authorization_id = parts[0];
-  const std::string_view user = parts[1];
-  const std::string_view password = parts[2];
-  if (user.empty()) return reject("no user name", "Authentication failed: username not specified");
-  if (password.empty()) return reject("no password", "Authentication failed: password not specified");
+  if (parts[1].empty()) return reject("no user name", "Authentication failed: username not specified");
+  if (parts[2].empty()) return reject("no password", "Authentication failed: password not specified");
+  return PlainCredentials{std::string(parts[0]), std::string(parts[1]), std::string(parts[2])};
+}
 
-  constexpr const char* invalid = "Authentication failed: Invalid username or password";
-  const std::string hash = crypto::hash_of(crypto::Hash::sha_256, password);
-  const auto account = password_hashes_.find(user);
-  // An unknown name is not logged: it may be a password in the wrong field.
-  if (account == password_hashes_.end()) return reject("unknown user", invalid);
-  if (!crypto::equal_secrets(hash, account->second)) return reject("wrong password for " + excerpt(user), invalid);
+std::unexpected<Rejection> reject_password(std::string reason) {
+  return reject(std::move(reason), "Authentication failed: Invalid username or password");
+}
+
+ServerStep PlainCredentials::accept_as(std::string name) const {
   if (!authorization_id.empty() && authorization_id != user) return reject_authorization_id();
-  return ServerReply{"", Identity{std::string(user)}};
+  return ServerReply{"", Identity{std::move(name)}};
+}
+
+ServerStep PlainAccounts::authenticate(std::string_view message) const {
+  HW_ASSIGN(const PlainCredentials credentials, parse_plain_message(message));
+  const std::string hash = crypto::hash_of(crypto::Hash::sha_256, credentials.password);
+  const auto account = password_hashes_.find(credentials.user);
+  // An unknown name is not logged: it may be a password in the wrong field.
+  if (account == password_hashes_.end()) return reject_password("unknown user");
+  if (!crypto::equal_secrets(hash, account->second))
+    return reject_password("wrong password for " + excerpt(credentials.user));
+  return credentials.accept_as(credentials.user);
 }
 
 }  // namespace highwater::sasl

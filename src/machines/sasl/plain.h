@@ -11,6 +11,20 @@ namespace highwater::sasl {
 
 std::string plain_message(std::string_view user, std::string_view password);
 
+struct PlainCredentials {
+  std::string authorization_id;
+  std::string user;
+  std::string password;
+
+  // The last step, once the password is verified. `name` is the account's own spelling of `user`.
+  ServerStep accept_as(std::string name) const;
+};
+
+// Neither the user nor the password is empty.
+Result<PlainCredentials, Rejection> parse_plain_message(std::string_view message);
+// The client is not told whether the name or the password was wrong.
+std::unexpected<Rejection> reject_password(std::string reason);
+
 class PlainAccounts {
  public:
   // The accounts are the module's options user_<name>="<password>".

@@ -11,6 +11,7 @@
 #include "foundation/base/utf8.h"
 #include "machines/configs/config_table.h"
 #include "machines/configs/values.h"
+#include "machines/sasl/ldap_settings.h"
 #include "program/text_file.h"
 
 namespace highwater::node {
@@ -36,7 +37,7 @@ std::string chosen_directories(std::string_view as_java, std::string_view as_typ
 
 std::string_view shown(std::string_view name, std::string_view value) {
   const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
-  return key != nullptr && key->sensitive() ? "[hidden]" : value;
+  return (key != nullptr && key->sensitive()) || sasl::is_secret_ldap_key(name) ? "[hidden]" : value;
 }
 
 // Java takes each byte above 127 for a character of Latin-1, whatever the editor meant.

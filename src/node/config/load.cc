@@ -13,6 +13,7 @@
 #include "machines/configs/config_table.h"
 #include "machines/configs/values.h"
 #include "machines/configs/waiting.h"
+#include "machines/sasl/ldap_settings.h"
 #include "node/config/absolute_path.h"
 #include "node/config/config_file.h"
 #include "node/config/host_names.h"
@@ -146,6 +147,12 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
     }
     if (configs::is_authorizer_key(name)) {
       warn_about_authorizer_key(name, values, warnings);
+      continue;
+    }
+    if (!sasl::ldap_key_of(name).empty()) {
+      if (const auto why = sasl::why_ldap_key_is_unused(name, values))
+        warnings.push_back(
+            fmt::format("Configuration '{}' has no effect: {}{}", name, *why, why->ends_with('?') ? "" : "."));
       continue;
     }
     const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);

@@ -8,6 +8,7 @@
 #include "machines/configs/config_table.h"
 #include "machines/configs/values.h"
 #include "machines/configs/waiting.h"
+#include "machines/sasl/ldap_settings.h"
 #include "node/config/load.h"
 #include "node/config/slips.h"
 
@@ -30,6 +31,11 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
     const auto providers = auth::ConfigProviders::read(values, auth::ReferenceSource::server_file);
     if (providers && providers->uses(name)) return {name, value, KeyFate::acts, ""};
     return {name, "[hidden]", KeyFate::ignored, "not the class or a parameter of a provider in config.providers"};
+  }
+  if (!sasl::ldap_key_of(name).empty()) {
+    const auto why = sasl::why_ldap_key_is_unused(name, values);
+    return {name, sasl::is_secret_ldap_key(name) ? "[hidden]" : value, why ? KeyFate::ignored : KeyFate::acts,
+            why.value_or("")};
   }
   if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it configures a Java plug-in"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);

@@ -1,0 +1,12 @@
+// PLAIN against an LDAP directory. The checks run on threads of their own, so a directory that hangs delays only the
+// logins that need it.
+#pragma once
+
+#include "auth/server/authenticator.h"
+
+namespace highwater::auth {
+
+// Reads the TLS stores, which blocks. It does not contact the directory.
+AuthenticatorResult ldap_authenticator(const SaslSettings& settings, const Logger& log);
+
+}  // namespace highwater::auth

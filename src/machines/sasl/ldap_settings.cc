@@ -1,0 +1,295 @@
+#include "machines/sasl/ldap_settings.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "foundation/base/nearest_word.h"
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "machines/sasl/text.h"
+
+namespace highwater::sasl {
+namespace {
+
+constexpr std::size_t servers_max = 16;
+constexpr std::string_view url_key = "ldap.java.naming.provider.url";
+constexpr std::string_view protocol_key = "ldap.java.naming.security.protocol";
+constexpr std::string_view authentication_key = "ldap.java.naming.security.authentication";
+constexpr std::string_view principal_key = "ldap.java.naming.security.principal";
+constexpr std::string_view credentials_key = "ldap.java.naming.security.credentials";
+constexpr std::string_view connect_timeout_key = "ldap.com.sun.jndi.ldap.connect.timeout";
+constexpr std::string_view read_timeout_key = "ldap.com.sun.jndi.ldap.read.timeout";
+constexpr std::string_view base_key = "ldap.user.search.base";
+constexpr std::string_view scope_key = "ldap.user.search.scope";
+constexpr std::string_view filter_key = "ldap.user.search.filter";
+constexpr std::string_view object_class_key = "ldap.user.object.class";
+constexpr std::string_view name_attribute_key = "ldap.user.name.attribute";
+constexpr std::string_view password_attribute_key = "ldap.user.password.attribute";
+constexpr std::string_view mapping_key = "ldap.principal.mapping";
+constexpr std::string_view template_key = "highwater.ldap.user.dn.template";
+constexpr std::string_view start_tls_key = "highwater.ldap.starttls";
+constexpr std::string_view cache_key = "highwater.ldap.cache.ms";
+
+constexpr std::string_view known_keys[] = {url_key,
+                                           protocol_key,
+                                           authentication_key,
+                                           principal_key,
+                                           credentials_key,
+                                           connect_timeout_key,
+                                           read_timeout_key,
+                                           base_key,
+                                           scope_key,
+                                           filter_key,
+                                           object_class_key,
+                                           name_attribute_key,
+                                           password_attribute_key,
+                                           mapping_key,
+                                           template_key,
+                                           start_tls_key,
+                                           cache_key,
+                                           "ldap.ssl.cipher.suites",
+                                           "ldap.ssl.enabled.protocols",
+                                           "ldap.ssl.endpoint.identification.algorithm",
+                                           "ldap.ssl.key.password",
+                                           "ldap.ssl.keystore.certificate.chain",
+                                           "ldap.ssl.keystore.key",
+                                           "ldap.ssl.keystore.location",
+                                           "ldap.ssl.keystore.password",
+                                           "ldap.ssl.keystore.type",
+                                           "ldap.ssl.protocol",
+                                           "ldap.ssl.truststore.certificates",
+                                           "ldap.ssl.truststore.location",
+                                           "ldap.ssl.truststore.password",
+                                           "ldap.ssl.truststore.type"};
+
+// Unknown keys with these beginnings stop the start.
+constexpr std::string_view protective_keys[] = {"highwater.ldap.",
+                                                "ldap.java.naming.ldap.factory.socket",
+                                                "ldap.java.naming.security.",
+                                                "ldap.sasl.",
+                                                "ldap.ssl.",
+                                                "ldap.user.name.",
+                                                "ldap.user.object.",
+                                                "ldap.user.password.",
+                                                "ldap.user.search."};
+// Confluent reads these for its group authorizer.
+constexpr std::string_view group_keys[] = {
+    "ldap.group.", "ldap.refresh.", "ldap.retry.", "ldap.search.", "ldap.user.dn.name.pattern", "ldap.user.memberof."};
+
+template <std::size_t size>
+bool starts_with_any(std::string_view key, const std::string_view (&beginnings)[size]) {
+  return std::ranges::any_of(beginnings, [key](std::string_view each) { return key.starts_with(each); });
+}
+
+bool is_known(std::string_view key) { return std::ranges::count(known_keys, key) > 0; }
+
+std::string suggestion(std::string_view key) {
+  NearestWord nearest(key);
+  for (const std::string_view known : known_keys) nearest.offer(known);
+  return nearest.found().empty() ? "" : fmt::format("; did you mean {}?", nearest.found());
+}
+
+// An empty value counts as none.
+std::string value_of(const Properties& values, std::string_view key, std::string_view fallback = {}) {
+  const auto found = values.find(key);
+  const std::string_view value = found == values.end() ? "" : trimmed(found->second);
+  return std::string(value.empty() ? fallback : value);
+}
+
+Result<int> number_of(const Properties& values, std::string_view key, int fallback, int lowest, int highest) {
+  const std::string text = value_of(values, key, std::to_string(fallback));
+  const auto number = whole_number<int>(text);
+  if (number && *number >= lowest && *number <= highest) return *number;
+  return failure(fmt::format("{}: {} is not a number from {} to {}", key, excerpt(text), lowest, highest));
+}
+
+// Whether the value is `other` instead of the default.
+Result<bool> is_other(const Properties& values, std::string_view key, std::string_view fallback,
+                      std::string_view other) {
+  const std::string value = lower_case(value_of(values, key, fallback));
+  if (value == fallback || value == other) return value == other;
+  return failure(fmt::format("{}: {} is not supported; use {} or {}", key, excerpt(value), fallback, other));
+}
+
+Result<std::string> attribute_of(const Properties& values, std::string_view key, std::string_view fallback) {
+  std::string name = value_of(values, key, fallback);
+  if (std::ranges::all_of(name, [](char c) { return is_letter(c) || is_digit(c) || c == '-' || c == '.'; }))
+    return name;
+  return failure(fmt::format("{}: {} is not a name of an LDAP schema", key, excerpt(name)));
+}
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto byte = static_cast<unsigned char>(text[i]);
+    if (byte == '%') {
+      const std::string_view digits = text.substr(i + 1, 2);
+      const char* end = digits.data() + digits.size();
+      if (digits.size() != 2 || std::from_chars(digits.data(), end, byte, 16).ptr != end) return std::nullopt;
+      i += 2;
+    }
+    decoded += static_cast<char>(byte);
+  }
+  return decoded;
+}
+
+// RFC 4516, without attributes, scope and filter.
+std::optional<LdapServer> parse_url(std::string_view url) {
+  const auto parts = split(url, '/', 4);
+  const std::string scheme = lower_case(parts[0]);
+  if (parts.size() < 3 || !parts[1].empty() || (scheme != "ldap:" && scheme != "ldaps:") || url.contains('?'))
+    return std::nullopt;
+  std::string_view host = parts[2];
+  std::optional<std::uint16_t> port = scheme == "ldaps:" ? 636 : 389;
+  if (const std::size_t colon = host.rfind(':'); colon != std::string_view::npos && !host.ends_with(']')) {
+    port = whole_number<std::uint16_t>(host.substr(colon + 1));
+    host = host.substr(0, colon);
+  }
+  const bool is_ipv6 = host.starts_with('[') && host.ends_with(']');
+  if (is_ipv6) host = host.substr(1, host.size() - 2);
+  const auto suffix = percent_decoded(parts.size() == 4 ? parts[3] : "");
+  if (host.empty() || host.find_first_of(is_ipv6 ? "@," : "@,:") != std::string_view::npos || port.value_or(0) == 0 ||
+      !suffix)
+    return std::nullopt;
+  return LdapServer{fmt::format("{}//{}", scheme, parts[2]), std::string(host), *port,
+                    scheme == "ldaps:" ? LdapServer::Security::tls : LdapServer::Security::none, *suffix};
+}
+
+Result<std::vector<LdapServer>> parse_servers(const Properties& values) {
+  using enum LdapServer::Security;
+  HW_ASSIGN(const bool always_tls, is_other(values, protocol_key, "plaintext", "ssl"));
+  HW_ASSIGN(const bool starts_tls, is_other(values, start_tls_key, "false", "true"));
+  if (always_tls && starts_tls)
+    return failure(fmt::format("{}=SSL and {} exclude each other", protocol_key, start_tls_key));
+  const auto expected = failure(
+      fmt::format("{} must have 1 to {} URLs such as ldaps://host:636, separated by spaces", url_key, servers_max));
+  std::vector<LdapServer> servers;
+  const std::string urls = value_of(values, url_key);
+  for (const std::string_view url : split(urls, ' ')) {
+    if (url.empty()) continue;
+    auto server = parse_url(url);
+    if (!server) return expected;
+    if (server->security == none) server->security = always_tls ? tls : starts_tls ? start_tls : none;
+    servers.push_back(std::move(*server));
+  }
+  if (servers.empty() || servers.size() > servers_max) return expected;
+  return servers;
+}
+
+// It must be one term, so that it cannot end the conjunction in which it is placed.
+Result<std::string> parse_filter(const Properties& values) {
+  std::string filter = value_of(values, filter_key);
+  if (!filter.empty() && !filter.starts_with('(')) filter = '(' + filter + ')';
+  int depth = 0;
+  for (std::size_t i = 0; i < filter.size(); ++i) {
+    depth += filter[i] == '(' ? 1 : filter[i] == ')' ? -1 : 0;
+    if ((depth == 0) != (i + 1 == filter.size()))
+      return failure(fmt::format("{} must be one filter with balanced parentheses", filter_key));
+  }
+  return filter;
+}
+
+Result<void> parse_search_account(const Properties& values, LdapSettings& settings) {
+  HW_ASSIGN(const bool is_anonymous, is_other(values, authentication_key, "simple", "none"));
+  if (is_anonymous) return {};
+  settings.search_dn = value_of(values, principal_key);
+  if (!value_of(values, credentials_key).empty()) settings.search_password = values.find(credentials_key)->second;
+  // A bind with a name and no password is anonymous (RFC 4513, 5.1.2).
+  if (settings.search_dn.empty() != settings.search_password.empty())
+    return failure(fmt::format("set both {} and {}, or neither", principal_key, credentials_key));
+  return {};
+}
+
+Result<void> check_template(const Properties& values, std::string_view dn_template) {
+  if (dn_template.empty()) return {};
+  if (!dn_template.contains("={0},") || dn_template.find("{0}") != dn_template.rfind("{0}"))
+    return failure(fmt::format("{} must be a DN such as uid={{0}},ou=users,dc=example,dc=com", template_key));
+  for (const std::string_view key : {principal_key, credentials_key, base_key, scope_key, password_attribute_key})
+    if (!value_of(values, key).empty())
+      return failure(fmt::format("{} has no effect with {}; remove one of them", key, template_key));
+  return {};
+}
+
+// `prefix` is empty or "listener.name.NAME.".
+bool has_ldap_handler(const Properties& config, std::string_view prefix) {
+  constexpr std::string_view key = "sasl.server.callback.handler.class";
+  return std::ranges::any_of(config, [&](const auto& entry) {
+    const auto& [name, value] = entry;
+    return name.ends_with(key) && (name == key || name.starts_with(prefix)) && trimmed(value) == ldap_handler_class;
+  });
+}
+
+// Whether the value of `key` matches for any listener. `matches` gets it in lower case.
+bool any_value(const Properties& config, std::string_view key, bool (*matches)(std::string_view)) {
+  return std::ranges::any_of(config, [&](const auto& entry) {
+    return ldap_key_of(entry.first) == key && matches(lower_case(trimmed(entry.second)));
+  });
+}
+
+bool uses_tls(const Properties& config) {
+  return any_value(config, url_key, [](std::string_view urls) { return urls.contains("ldaps:"); }) ||
+         any_value(config, protocol_key, [](std::string_view value) { return value == "ssl"; }) ||
+         any_value(config, start_tls_key, [](std::string_view value) { return value == "true"; });
+}
+
+}  // namespace
+
+Result<LdapSettings> LdapSettings::parse(const Properties& values) {
+  for (const auto& [key, value] : values)
+    if (!is_known(key) && starts_with_any(key, protective_keys) && !trimmed(value).empty())
+      return failure(
+          fmt::format("{} is not supported, and logins could be less restricted without it{}", key, suggestion(key)));
+  LdapSettings settings;
+  HW_ASSIGN(settings.servers, parse_servers(values));
+  HW_ASSIGN(const int connect_ms, number_of(values, connect_timeout_key, 3000, 1, INT32_MAX));
+  HW_ASSIGN(const int read_ms, number_of(values, read_timeout_key, 3000, 1, INT32_MAX));
+  HW_ASSIGN(const int cache_ms, number_of(values, cache_key, 5000, 0, 3'600'000));
+  settings.connect_timeout = Duration::from_ms(connect_ms);
+  settings.read_timeout = Duration::from_ms(read_ms);
+  settings.cache_time = Duration::from_ms(cache_ms);
+  settings.dn_template = value_of(values, template_key);
+  HW_TRY(check_template(values, settings.dn_template));
+  HW_TRY(parse_search_account(values, settings));
+  settings.search_base = values.contains(base_key) ? value_of(values, base_key) : "ou=users";
+  HW_ASSIGN(settings.search_scope, number_of(values, scope_key, 1, 0, 2));
+  HW_ASSIGN(settings.filter, parse_filter(values));
+  HW_ASSIGN(settings.object_class, attribute_of(values, object_class_key, "person"));
+  HW_ASSIGN(settings.name_attribute, attribute_of(values, name_attribute_key, "uid"));
+  HW_ASSIGN(settings.password_attribute, attribute_of(values, password_attribute_key, ""));
+  HW_ASSIGN(settings.maps_names, is_other(values, mapping_key, "default", "ldap"));
+  return settings;
+}
+
+std::string_view ldap_key_of(std::string_view name) {
+  if (consume(name, "listener.name.")) {
+    name = split(name, '.', 2).back();
+    consume(name, "plain.");
+  }
+  return name.starts_with("ldap.") || name.starts_with("highwater.ldap.") ? name : "";
+}
+
+bool is_secret_ldap_key(std::string_view name) {
+  const std::string_view key = ldap_key_of(name);
+  return !key.empty() &&
+         (!is_known(key) || key == credentials_key || key.ends_with(".password") || key.ends_with(".key"));
+}
+
+std::optional<std::string> why_ldap_key_is_unused(std::string_view name, const Properties& config) {
+  const std::string_view key = ldap_key_of(name);
+  std::string_view prefix = name.substr(0, name.size() - key.size());
+  if (prefix.ends_with(".plain.") && prefix != "listener.name.plain.") prefix.remove_suffix(6);
+  if (!has_ldap_handler(config, prefix))
+    return fmt::format("it applies to no listener whose sasl.server.callback.handler.class is {}", ldap_handler_class);
+  if (key.starts_with("ldap.ssl.") && !uses_tls(config)) return "no LDAP server is reached by TLS";
+  if ((key == principal_key || key == credentials_key) &&
+      any_value(config, authentication_key, [](std::string_view value) { return value == "none"; }))
+    return fmt::format("{} is none", authentication_key);
+  if (is_known(key)) return std::nullopt;
+  if (starts_with_any(key, group_keys)) return "LDAP groups are not read; ACLs name users";
+  if (key == "ldap.java.naming.referral") return "referrals are never followed";
+  return "it is not one of the supported LDAP keys" + suggestion(key);
+}
+
+}  // namespace highwater::sasl
