@@ -3,7 +3,7 @@ target_include_directories(streams_state PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_room(streams/operators DEPS streams/state)
 highwater_room(streams/driver DEPS streams/operators)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)
-highwater_room(streams/runtime DEPS streams/operators client/library LIBRARIES PkgConfig::ROCKSDB)
+highwater_room(streams/runtime DEPS streams/operators client/library machines/supervisor LIBRARIES PkgConfig::ROCKSDB)
 
 # A library of its own, so that programs that use only the client need no RocksDB. It is installed with
 # `cmake --install BUILD --component streams`, beside the client, whose component has the headers.
@@ -14,7 +14,9 @@ set_target_properties(highwater_streams PROPERTIES LINKER_LANGUAGE CXX LINK_DEPE
 if(HIGHWATER_SANITIZE)
   set_target_properties(highwater_streams PROPERTIES EXCLUDE_FROM_ALL TRUE)
 endif()
-target_link_libraries(highwater_streams INTERFACE highwater_client PRIVATE streams_runtime streams_driver)
+# The client's shared library precedes its archives: a program's kafka::Runtime must meet only one copy of that code.
+target_link_libraries(highwater_streams PRIVATE streams_runtime streams_driver PUBLIC highwater_client)
+set_target_properties(highwater_streams PROPERTIES INSTALL_RPATH "$ORIGIN")
 set_property(TARGET highwater_streams PROPERTY LINK_LIBRARY_OVERRIDE "WHOLE_ARCHIVE,streams_runtime,streams_driver,streams_operators")
 target_link_options(highwater_streams PRIVATE -Wl,--version-script=${streams_exports} -Wl,-Bsymbolic -Wl,--no-undefined -Wl,--gc-sections)
 install(TARGETS highwater_streams EXPORT HighwaterStreams LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT streams)

@@ -85,7 +85,7 @@ struct Status {
   std::uint64_t retries = 0;                            // restarts of a worker after a transient error
   std::string last_error = {};                          // kept after a recovery
   std::optional<std::int64_t> last_error_time = {};     // ms since 1970
-  std::optional<std::int64_t> last_progress_time = {};  // of the last commit of input records, or restored record
+  std::optional<std::int64_t> last_progress_time = {};  // of the last commit of input records
 };
 
 // Which instances have a partition of a store, by their application.server.

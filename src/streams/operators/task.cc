@@ -81,6 +81,13 @@ bool Task::punctuate(Clock clock, std::int64_t now) {
   return was_due;
 }
 
+std::optional<std::int64_t> Task::next_punctuation(Clock clock) const {
+  std::optional<std::int64_t> next;
+  for (const Punctuation& entry : punctuations_)
+    if (entry.clock == clock) next = std::min(next.value_or(entry.due), entry.due);
+  return next;
+}
+
 void Task::flush() {
   for (const auto& entry : nodes_)
     if (entry && !error_) entry->flush();

@@ -104,6 +104,7 @@ class Task {
   void process(std::size_t input);
   // Returns whether anything was due.
   bool punctuate(Clock clock, std::int64_t now);
+  std::optional<std::int64_t> next_punctuation(Clock clock) const;
   void flush();
   // Copies a value of a key-value store.
   Result<bool> read(std::size_t store, std::string_view key, std::string& value);

@@ -1,10 +1,11 @@
-// The public Application: starts and stops the threads, and answers queries.
+// The public Application: starts and stops the jobs, and answers queries.
 #include <fmt/format.h>
 
 #include <csignal>
-#include <thread>
+#include <list>
 
 #include "client/producer/partitioner.h"
+#include "foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/runtime/global_tables.h"
 #include "streams/runtime/worker.h"
@@ -15,21 +16,30 @@ class ApplicationBody {
  public:
   Instance instance;
 
+  explicit ApplicationBody(kafka::Runtime runtime) : instance(std::move(runtime)) {}
   ~ApplicationBody() { close(); }
 
-  void start_threads() {
+  void start_jobs() {
     const auto& parts = instance.plan.subtopologies;
-    const std::int64_t first = parts.contains(global_subtopology) ? Instance::global_thread : 0;
-    const std::int64_t end = parts.contains(0) ? instance.settings.threads : 0;
-    for (std::int64_t thread = first; thread < end; ++thread) instance.publish(thread, {});
-    for (std::int64_t thread = first; thread < end; ++thread)
-      threads_.emplace_back([this, thread] { instance.supervise(thread, [&] { return work(thread); }); });
+    if (parts.contains(global_subtopology))
+      runners_.emplace_back(instance, Instance::global_job,
+                            [this](JobRunner& runner) { return create_global_updater(instance, runner); });
+    for (std::int64_t index = 0; parts.contains(0) && index < instance.settings.threads; ++index)
+      runners_.emplace_back(instance, index, [this, index](JobRunner& runner) -> std::unique_ptr<Job> {
+        return std::make_unique<Worker>(instance, runner, index);
+      });
+    for (const JobRunner& runner : runners_) instance.wakers.push_back(runner.waker());
+    instance.wake_jobs();
+  }
+
+  void set_paused(bool is_paused) {
+    if (instance.is_paused.exchange(is_paused) != is_paused) instance.wake_jobs();
   }
 
   void close() {
     const std::lock_guard lock(closing_);
     instance.stop();
-    threads_.clear();
+    for (JobRunner& runner : runners_) runner.close();
     instance.close_task({global_subtopology, 0});
     instance.mark_closed();
   }
@@ -49,7 +59,10 @@ class ApplicationBody {
     if (const auto shared = instance.find_task(task_of(store, partition))) {
       const std::lock_guard lock(shared->mutex);
       if (shared->task && (query.allows_stale || shared->role == TaskStatus::Role::active)) {
+        const bool was_open = shared->has_open_storage();
         std::vector<StoredEntry> page = shared->task->store(store).next_page(cursor);
+        // Its idle owner must close the database again, or act on the error.
+        if (shared->has_open_storage() != was_open || shared->task->error()) instance.wake_jobs();
         if (!shared->task->error()) return page;
       }
     }
@@ -72,12 +85,8 @@ class ApplicationBody {
   }
 
  private:
-  Result<void> work(std::int64_t thread) {
-    return thread == Instance::global_thread ? update_global_tables(instance) : Worker(instance, thread).run();
-  }
-
   std::mutex closing_;
-  std::vector<std::jthread> threads_;
+  std::list<JobRunner> runners_;
 };
 
 std::shared_ptr<MemoryPool> create_memory_pool(std::size_t cache_bytes, std::size_t storage_bytes) {
@@ -90,26 +99,33 @@ Application& Application::operator=(Application&&) noexcept = default;
 Application::~Application() = default;
 
 Result<Application> Application::start(const Graph& graph, const Config& config, ApplicationOptions options) {
-  Result<Settings> settings = Settings::read(config);
-  if (!settings) return std::unexpected(settings.error());
-  Result<Plan> plan = Plan::create(graph.body());
-  if (!plan) return std::unexpected(plan.error());
-  Result<TopicLayout> layout = TopicLayout::prepare(*plan, *settings);
-  if (!layout) return std::unexpected(layout.error());
-  auto directory = StateDirectory::lock(settings->directory);
-  if (!directory) return std::unexpected(directory.error());
+  HW_ASSIGN(Settings settings, Settings::read(config));
+  HW_ASSIGN(Plan plan, Plan::create(graph.body()));
+  if (!options.runtime) {
+    // Operators may block, so each job gets a thread when it needs one.
+    HW_ASSIGN(options.runtime,
+              kafka::Runtime::open({.active_threads = static_cast<std::size_t>(settings.threads) + 1}));
+  }
+  HW_ASSIGN(kafka::Admin admin, kafka::Admin::open(settings.admin, *options.runtime));
+  HW_ASSIGN(TopicLayout layout, TopicLayout::prepare(admin, plan, settings));
+  HW_ASSIGN(auto directory, StateDirectory::lock(settings.directory));
+  auto history = std::make_unique<TopicHistory>(settings.directory);
+  HW_TRY(history->adopt(admin, *options.runtime, plan, settings, layout));
   if (!options.memory)
-    options.memory = create_memory_pool(static_cast<std::size_t>(settings->cache_bytes),
-                                        static_cast<std::size_t>(settings->block_cache_bytes));
-  auto body = std::make_unique<ApplicationBody>();
+    options.memory = create_memory_pool(static_cast<std::size_t>(settings.cache_bytes),
+                                        static_cast<std::size_t>(settings.block_cache_bytes));
+  for (const auto& [partition, offset] : options.start_offsets)
+    options.start_positions.insert({partition, {"", offset}});
+  auto body = std::make_unique<ApplicationBody>(*options.runtime);
   Instance& instance = body->instance;
   instance.is_paused = options.starts_paused;
-  instance.plan = std::move(*plan);
-  instance.settings = std::move(*settings);
-  instance.layout = std::move(*layout);
+  instance.plan = std::move(plan);
+  instance.settings = std::move(settings);
+  instance.layout = std::move(layout);
   instance.options = std::move(options);
-  instance.directory = std::move(*directory);
-  body->start_threads();
+  instance.directory = std::move(directory);
+  instance.history = std::move(history);
+  body->start_jobs();
   return Application(std::move(body));
 }
 
@@ -129,25 +145,38 @@ Result<void> Application::run(const Graph& graph, const Config& config, Applicat
 }
 
 Result<void> Application::delete_local_state(const Config& config) {
-  const Result<Settings> settings = Settings::read(config);
-  if (!settings) return std::unexpected(settings.error());
-  const auto directory = StateDirectory::lock(settings->directory);
-  if (!directory) return std::unexpected(directory.error());
-  return (*directory)->remove_all();
+  HW_ASSIGN(const Settings settings, Settings::read(config));
+  HW_ASSIGN(const auto directory, StateDirectory::lock(settings.directory));
+  return directory->remove_all();
 }
 
 Result<void> Application::delete_cluster_state(const Graph& graph, const Config& config) {
-  const Result<Settings> settings = Settings::read(config);
-  if (!settings) return std::unexpected(settings.error());
-  const Result<Plan> plan = Plan::create(graph.body());
-  if (!plan) return std::unexpected(plan.error());
-  return delete_internal_topics_and_group(*plan, *settings);
+  HW_ASSIGN(const kafka::Runtime runtime, kafka::Runtime::open({.event_loops = 1}));
+  return delete_cluster_state(graph, config, runtime);
 }
 
-Status Application::status() const { return body_->instance.status(); }
+Result<void> Application::delete_cluster_state(const Graph& graph, const Config& config,
+                                               const kafka::Runtime& runtime) {
+  HW_ASSIGN(const Settings settings, Settings::read(config));
+  HW_ASSIGN(const Plan plan, Plan::create(graph.body()));
+  HW_ASSIGN(kafka::Admin admin, kafka::Admin::open(settings.admin, runtime));
+  HW_TRY(delete_internal_topics_and_group(admin, plan, settings));
+  TopicHistory::remove_file(settings.directory);
+  return {};
+}
+
+Status Application::status() const {
+  Instance& instance = body_->instance;
+  if (instance.is_paused) {
+    ++instance.lag_requests;
+    instance.wake_jobs();
+  }
+  return instance.status();
+}
+
 bool Application::wait(State state, Milliseconds limit) const { return body_->instance.wait(state, limit); }
-void Application::pause() { body_->instance.is_paused = true; }
-void Application::resume() { body_->instance.is_paused = false; }
+void Application::pause() { body_->set_paused(true); }
+void Application::resume() { body_->set_paused(false); }
 
 Result<void> Application::query(std::string_view store, const Query& query, const Visitor& visit) const {
   const Result<std::size_t> index = body_->instance.plan.queryable_store(store);

@@ -1,5 +1,7 @@
 #include "streams/runtime/global_tables.h"
 
+#include "foundation/base/try.h"
+#include "streams/runtime/interval_timer.h"
 #include "streams/runtime/restorer.h"
 
 namespace highwater::streams {
@@ -8,20 +10,25 @@ namespace {
 constexpr TaskId global_task{global_subtopology, 0};
 constexpr std::string_view global_offsets_key = "offsets";
 
-class GlobalUpdater final : public TaskHost {
+class GlobalUpdater final : public Job, public TaskHost {
  public:
-  explicit GlobalUpdater(Instance& instance) : instance_(instance), memory_(*instance.options.memory) {}
+  GlobalUpdater(Instance& instance, JobRunner& runner)
+      : instance_(instance),
+        runner_(runner),
+        memory_(*instance.options.memory, runner.waker()),
+        save_timer_(instance.settings.checkpoint_interval_ms, monotonic_ms()) {}
 
-  Result<void> run() {
-    instance_.close_task(global_task);
-    Result<void> done = open();
-    while (done && !instance_.is_stopping()) {
-      done = poll();
-      if (done && (memory_.must_shrink() || monotonic_ms() - saved_at_ >= instance_.settings.checkpoint_interval_ms))
-        done = save();
-    }
-    return done ? save() : done;
+  Result<Milliseconds> step() override {
+    if (!consumer_) HW_TRY(open());
+    HW_ASSIGN(const bool has_records, poll());
+    if (memory_.must_shrink() || save_timer_.is_due(monotonic_ms())) HW_TRY(save());
+    runner_.set_obstacle(has_records ? std::nullopt : consumer_->trouble());
+    if (has_records) return kafka::Task::at_once;
+    const std::optional<std::int64_t> due = save_timer_.due();
+    return due ? Milliseconds(std::max<std::int64_t>(*due - monotonic_ms(), 0)) : kafka::Task::until_woken;
   }
+
+  Result<void> finish() override { return consumer_ ? save() : Result<void>(); }
 
   // A global table has no operator that would call these.
   Result<void> send(std::size_t, kafka::Record&, NullableBytes) override { return {}; }
@@ -29,26 +36,42 @@ class GlobalUpdater final : public TaskHost {
   std::int64_t wall_clock() override { return wall_clock_ms(); }
 
  private:
+  // The database's identity has the topic ids, so the table of a recreated topic starts empty.
   Result<void> open() {
-    const auto opened = instance_.open_task(global_task, *this);
-    if (!opened) return std::unexpected(opened.error());
-    shared_ = *opened;
-    kafka::Partitions partitions;
-    for (const std::size_t input : shared_->task->subtopology().inputs) {
-      const ClusterTopic& topic = instance_.layout.topics[input];
+    instance_.close_task(global_task);
+    TopicLayout layout = instance_.layout;
+    Positions starts;
+    HW_ASSIGN(kafka::Admin admin, kafka::Admin::open(instance_.settings.admin, instance_.runtime));
+    for (const std::size_t input : instance_.plan.subtopologies.at(global_subtopology).inputs) {
+      ClusterTopic& topic = layout.topics[input];
+      HW_TRY(look_up(admin, "Source", topic));
       inputs_.emplace(topic.name, inputs_.size());
-      for (std::int32_t index = 0; index < topic.partitions; ++index) partitions.insert({topic.name, index});
+      for (std::int32_t index = 0; index < topic.partitions; ++index) starts[{topic.name, index}].topic_id = topic.id;
     }
-    Result<void> done = load_offsets();
-    if (done) done = open_consumer(consumer_, instance_.settings.restore_consumer);
-    if (done) done = consumer_->assign(partitions);
-    for (const kafka::Partition& partition : partitions)
-      if (done) done = consumer_->seek(partition, offsets_[partition]);
-    if (!done) return done;
-    const Result<kafka::Offsets> ends = consumer_->offsets_for(partitions, kafka::latest);
-    if (!ends) return std::unexpected(ends.error());
-    unreached_ends_ = *ends;
+    HW_ASSIGN(shared_, instance_.open_task(global_task, layout, *this));
+    HW_TRY(load_offsets());
+    HW_ASSIGN(kafka::Consumer consumer, kafka::Consumer::open(instance_.settings.restore_consumer, instance_.runtime));
+    consumer.on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
+    consumer.on_ready(runner_.waker());
+    kafka::Partitions partitions;
+    for (const auto& [partition, start] : starts) partitions.insert(partition);
+    HW_TRY(consumer.assign(partitions));
+    for (const auto& [partition, start] : starts)
+      HW_TRY(consumer.seek_to(partition, {start.topic_id, offsets_[partition]}));
+    HW_ASSIGN(unreached_ends_, consumer.offsets_for(partitions, kafka::latest));
+    consumer_ = std::make_unique<kafka::Consumer>(std::move(consumer));
     return {};
+  }
+
+  // The next updater reads the topic as it is now.
+  Result<void> on_topic_event(const kafka::TopicEvent& event) {
+    using Kind = kafka::TopicEvent::Kind;
+    const bool has_gap = event.kind == Kind::records_removed || event.kind == Kind::log_truncated;
+    if (event.kind == Kind::offset_missing || (has_gap && offsets_[event.partition] == 0)) return {};
+    const std::lock_guard lock(shared_->mutex);
+    shared_->role = TaskStatus::Role::standby;
+    if (has_gap) shared_->storage->invalidate();
+    return failure(Error::Kind::closed, "The global tables are loaded again: " + event.text);
   }
 
   Result<void> load_offsets() {
@@ -65,43 +88,46 @@ class GlobalUpdater final : public TaskHost {
     return shared_->check();
   }
 
-  Result<void> poll() {
-    const Result<kafka::Records> records = consumer_->poll(Milliseconds(50));
-    if (!records) return std::unexpected(records.error());
+  // Returns whether there were records.
+  Result<bool> poll() {
+    HW_ASSIGN(const kafka::Records records, consumer_->poll(Milliseconds(0)));
     std::erase_if(unreached_ends_,
                   [this](const auto& end) { return consumer_->position(end.first).value_or(-1) >= end.second; });
     const std::lock_guard lock(shared_->mutex);
     Task& task = *shared_->task;
-    for_each_run(*records, [&](const kafka::Partition& partition, std::span<const kafka::Received> run) {
+    for_each_run(records, [&](const kafka::Partition& partition, std::span<const kafka::Received> run) {
       const std::size_t input = inputs_.at(partition.topic);
       for (const kafka::Received& record : run) {
         task.prepare(input, record);
         task.process(input);
       }
       offsets_[partition] = run.back().offset + 1;
-      has_changed_ = true;
+      save_timer_.arm(monotonic_ms());
     });
-    if (task.error()) return shared_->check();
+    HW_TRY(shared_->check());
     memory_.update(shared_->cached_bytes());
     if (unreached_ends_.empty()) shared_->role = TaskStatus::Role::active;
+    if (unreached_ends_.empty() || !records.empty()) runner_.on_success();
     const State state = !unreached_ends_.empty() ? State::restoring
                         : instance_.is_paused    ? State::paused
                                                  : State::running;
-    instance_.publish(Instance::global_thread, {.state = state, .cache_bytes = memory_.bytes()},
+    instance_.publish(Instance::global_job, {.state = state, .cache_bytes = memory_.bytes()},
                       std::exchange(task.counters(), {}));
-    return {};
+    return !records.empty();
   }
 
   // The offsets are written last: reading records again does no harm.
   Result<void> save() {
     const std::lock_guard lock(shared_->mutex);
-    saved_at_ = monotonic_ms();
+    const bool has_changed = save_timer_.due().has_value();
+    save_timer_.reset(monotonic_ms());
     for (Store* store : shared_->stores()) {
       store->log_changes([](std::string_view, NullableBytes) {});
       store->save();
       if (memory_.must_shrink()) store->evict();
     }
-    if (shared_->task->error() || !std::exchange(has_changed_, false)) return shared_->check();
+    memory_.update(shared_->cached_bytes());
+    if (shared_->task->error() || !has_changed) return shared_->check();
     std::string saved;
     for (const auto& [partition, offset] : offsets_) {
       append_field(saved, partition.topic);
@@ -114,18 +140,20 @@ class GlobalUpdater final : public TaskHost {
   }
 
   Instance& instance_;
+  JobRunner& runner_;
   MemoryPool::Share memory_;
+  IntervalTimer save_timer_;  // armed while there are unsaved records
   std::shared_ptr<SharedTask> shared_;
   std::unique_ptr<kafka::Consumer> consumer_;
   std::map<std::string, std::size_t> inputs_;
   kafka::Offsets offsets_;
   kafka::Offsets unreached_ends_;
-  bool has_changed_ = false;
-  std::int64_t saved_at_ = monotonic_ms();
 };
 
 }  // namespace
 
-Result<void> update_global_tables(Instance& instance) { return GlobalUpdater(instance).run(); }
+std::unique_ptr<Job> create_global_updater(Instance& instance, JobRunner& runner) {
+  return std::make_unique<GlobalUpdater>(instance, runner);
+}
 
 }  // namespace highwater::streams

@@ -1,11 +1,11 @@
-// The thread that reads all partitions of the global tables. Their topics are their changelogs.
+// The job that reads all partitions of the global tables. Their topics are their changelogs.
 #pragma once
 
-#include "streams/runtime/instance.h"
+#include "streams/runtime/job_runner.h"
 
 namespace highwater::streams {
 
-// Returns when the application stops. The task then stays open for the workers' last commits.
-Result<void> update_global_tables(Instance& instance);
+// Its task stays open after it, for the workers' last commits.
+std::unique_ptr<Job> create_global_updater(Instance& instance, JobRunner& runner);
 
 }  // namespace highwater::streams

@@ -12,6 +12,7 @@ kafka::Assignor GroupLink::assignor() {
               [this](const kafka::Assignor::Assignment& assignment, std::int32_t) {
                 const std::lock_guard lock(mutex_);
                 pending_ = assignment;
+                wake_();
               }};
 }
 
@@ -87,8 +88,8 @@ Result<GroupLink::Tasks> GroupLink::accept(const kafka::Assignor::Assignment& as
       if (affinity == Affinity::active) unused.erase({instance_.layout.topics[input].name, task.partition});
     for (const std::size_t store : part->second.stores)
       if (task.partition >= instance_.layout.changelogs[store].partitions)
-        return failure(Error::Kind::config, "An input of store '" + instance_.plan.graph.stores[store].name +
-                                                "' has new partitions, which moves its keys: use a new application.id");
+        return moved_keys("An input of store '" + instance_.plan.graph.stores[store].name +
+                          "' has new partitions. Keys have moved, so it must be built anew");
   }
   if (!unused.empty()) return other_topology;
   tasks_ = self.tasks;

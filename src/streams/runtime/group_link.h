@@ -1,7 +1,8 @@
-// One thread's side of the group protocol. The assignor runs on the consumer's thread and hands its result over here.
+// One worker's side of the group protocol. The assignor runs on the consumer's thread and hands its result over here.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -14,7 +15,9 @@ class GroupLink {
  public:
   using Tasks = std::map<TaskId, Affinity>;
 
-  GroupLink(Instance& instance, std::int64_t thread) : instance_(instance), thread_(thread) {}
+  // `wake` announces a new assignment.
+  GroupLink(Instance& instance, std::int64_t thread, std::function<void()> wake)
+      : instance_(instance), thread_(thread), wake_(std::move(wake)) {}
 
   // This object must outlive the consumer.
   kafka::Assignor assignor();
@@ -29,6 +32,7 @@ class GroupLink {
 
   Instance& instance_;
   std::int64_t thread_;
+  std::function<void()> wake_;
   std::mutex mutex_;
   Tasks tasks_;
   std::optional<kafka::Assignor::Assignment> pending_;

@@ -1,43 +1,21 @@
 #include "streams/runtime/instance.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdio>
-#include <exception>
-
-#include "protocol/api/error_code.h"
 
 namespace highwater::streams {
 namespace {
 
-bool is_permanent(const Error& error) {
-  using enum api::ErrorCode;
-  constexpr std::array codes{topic_authorization_failed,
-                             group_authorization_failed,
-                             cluster_authorization_failed,
-                             transactional_id_authorization_failed,
-                             sasl_authentication_failed,
-                             message_too_large,
-                             record_list_too_large,
-                             invalid_record,
-                             invalid_timestamp,
-                             fenced_instance_id,
-                             inconsistent_group_protocol,
-                             invalid_session_timeout,
-                             invalid_transaction_timeout,
-                             offset_out_of_range};
-  return error.kind == Error::Kind::config || error.kind == Error::Kind::unsupported ||
-         error.kind == Error::Kind::damaged || std::ranges::count(codes, api::error_from_wire(error.code)) > 0;
-}
-
-Result<void> run_guarded(const std::function<Result<void>()>& work) {
-  try {
-    return work();
-  } catch (const std::exception& exception) {
-    return failure(Error::Kind::config, fmt::format("An operator threw an exception: {}", exception.what()));
+void add_health(Status& status, const JobHealth& health) {
+  const supervisor::Status& job = health.status;
+  if (!status.error) status.error = health.error;
+  status.retries += static_cast<std::uint64_t>(job.retries);
+  if (job.last_progress_time && job.last_progress_time->ms > status.last_progress_time)
+    status.last_progress_time = job.last_progress_time->ms;
+  if (job.last_error_time && job.last_error_time->ms > status.last_error_time) {
+    status.last_error_time = job.last_error_time->ms;
+    status.last_error = job.last_error;
   }
 }
 
@@ -75,11 +53,13 @@ Result<void> SharedTask::checkpoint() const {
     store->drop_expired();
     store->save();
   }
+  if (!storage->is_open()) return check();
+  const kafka::BlockingScope blocking;
   if (const Result<void> flushed = storage->flush(); !flushed) task->fail(flushed.error().text);
   return check();
 }
 
-Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, TaskHost& host) {
+Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, const TopicLayout& topics, TaskHost& host) {
   auto shared = std::make_shared<SharedTask>();
   if (const std::lock_guard lock(mutex_); !tasks_.emplace(id, shared).second) return nullptr;
   const Subtopology& part = plan.subtopologies.at(id.subtopology);
@@ -87,9 +67,10 @@ Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, TaskHost& hos
   if (!part.stores.empty()) {
     std::string identity = "1";
     for (const std::size_t store : part.stores)
-      identity += " " + plan.graph.stores[store].name + ":" + layout.changelogs[store].id;
+      identity += " " + plan.graph.stores[store].name + ":" + topics.changelogs[store].id;
     if (id.subtopology == global_subtopology)
-      for (const std::size_t input : part.inputs) identity += " " + layout.topics[input].id;
+      for (const std::size_t input : part.inputs) identity += " " + topics.topics[input].id;
+    const kafka::BlockingScope blocking;
     storage = DiskStorage::open(directory->path_of(id), std::move(identity), options.memory->block_cache());
   }
   if (!storage) {
@@ -123,14 +104,18 @@ std::shared_ptr<SharedTask> Instance::find_task(TaskId id) const {
   return found == tasks_.end() ? nullptr : found->second;
 }
 
-void Instance::remove_unused_state() {
+bool Instance::remove_unused_state() {
   const std::int64_t now = monotonic_ms();
+  bool is_any_left = false;
   for (const TaskId id : directory->tasks()) {
     const std::lock_guard lock(mutex_);
-    if (tasks_.contains(id) || state_locked() != State::running) continue;
+    if (tasks_.contains(id)) continue;
     // After a failure the next call tries again.
-    if (now - unused_since_.emplace(id, now).first->second >= settings.cleanup_delay_ms) (void)directory->remove(id);
+    if (state_locked() != State::running ||
+        now - unused_since_.emplace(id, now).first->second < settings.cleanup_delay_ms || !directory->remove(id))
+      is_any_left = true;
   }
+  return is_any_left;
 }
 
 void Instance::set_assignment(std::vector<ThreadInfo> threads) {
@@ -157,20 +142,42 @@ Result<Location> Instance::locate(TaskId id) const {
   return location;
 }
 
-void Instance::publish(std::int64_t thread, ThreadStatus status, const TaskCounters& added) {
-  const std::lock_guard lock(mutex_);
-  ThreadStatus& known = threads_[thread];
-  if (status.state != known.state) changed_.notify_all();
-  if (!status.error && status.state < State::running) status.error = known.error;
+void Instance::publish(std::int64_t job, JobStatus status, const TaskCounters& added) {
+  std::unique_lock lock(mutex_);
+  JobStatus& known = jobs_[job];
+  const bool has_changed = status.state != known.state;
   known = std::move(status);
   counters_ += added;
+  lock.unlock();
+  if (!has_changed) return;
+  if (job == global_job) wake_jobs();
+  announce_change();
+}
+
+void Instance::publish_health(std::int64_t job, JobHealth health) {
+  std::unique_lock lock(mutex_);
+  JobHealth& known = health_[job];
+  const bool has_changed = health.error.value_or(Error()).text != known.error.value_or(Error()).text;
+  known = std::move(health);
+  lock.unlock();
+  if (has_changed) announce_change();
+}
+
+void Instance::announce_change() const {
+  changed_.notify_all();
+  if (options.on_change) options.on_change();
+}
+
+void Instance::warn(const std::string& text) const {
+  if (options.on_warning) return options.on_warning(text);
+  std::fprintf(stderr, "highwater streams: %s: %s\n", settings.application_id.c_str(), text.c_str());
 }
 
 State Instance::state_locked() const {
   if (failure_) return State::failed;
   if (is_closed_) return State::closed;
   State state = State::paused;
-  for (const auto& [index, thread] : threads_) state = std::min(state, thread.state);
+  for (const auto& [index, job] : jobs_) state = std::min(state, job.state);
   return state;
 }
 
@@ -184,10 +191,10 @@ Status Instance::status() const {
                 .errors = counters_.errors,
                 .restored = restored,
                 .commits = commits};
-  for (const auto& [index, thread] : threads_) {
-    if (!status.error) status.error = thread.error;
-    status.cache_bytes += thread.cache_bytes;
-    status.tasks.insert(status.tasks.end(), thread.tasks.begin(), thread.tasks.end());
+  for (const auto& [index, health] : health_) add_health(status, health);
+  for (const auto& [index, job] : jobs_) {
+    status.cache_bytes += job.cache_bytes;
+    status.tasks.insert(status.tasks.end(), job.tasks.begin(), job.tasks.end());
   }
   for (const TaskStatus& task : status.tasks)
     for (const InputStatus& input : task.inputs)
@@ -196,49 +203,40 @@ Status Instance::status() const {
 }
 
 bool Instance::wait(State state, Milliseconds limit) const {
+  const kafka::BlockingScope blocking;
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, std::min<Milliseconds>(limit, std::chrono::years(100)),
                     [&] { return state_locked() == state || state_locked() >= State::failed; });
   return state_locked() == state;
 }
 
-bool Instance::wait_for_global_tables() const {
-  std::unique_lock lock(mutex_);
-  const auto global = threads_.find(global_thread);
-  changed_.wait(lock,
-                [&] { return is_stopping_ || global == threads_.end() || global->second.state >= State::running; });
-  return !is_stopping_;
-}
-
-void Instance::supervise(std::int64_t thread, const std::function<Result<void>()>& work) {
-  while (!is_stopping_) {
-    const Result<void> result = run_guarded(work);
-    publish(thread, {.error = result ? std::nullopt : std::optional(result.error())});
-    if (result) return;
-    std::unique_lock lock(mutex_);
-    if (is_permanent(result.error()) || is_stopping_) {
-      if (!failure_) failure_ = result.error();
-      is_stopping_ = true;
-      changed_.notify_all();
-      return;
-    }
-    std::fprintf(stderr, "highwater streams: %s resumes from its last commit: %s\n", settings.application_id.c_str(),
-                 result.error().text.c_str());
-    changed_.wait_for(lock, Milliseconds(500), [this] { return is_stopping(); });
-  }
-}
-
-void Instance::stop() {
+bool Instance::has_global_tables_loaded() const {
   const std::lock_guard lock(mutex_);
-  is_stopping_ = true;
-  changed_.notify_all();
+  const auto global = jobs_.find(global_job);
+  return global == jobs_.end() || global->second.state >= State::running;
+}
+
+void Instance::wake_jobs() const {
+  for (const std::function<void()>& wake : wakers) wake();
+}
+
+void Instance::stop(const std::optional<Error>& error) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!failure_) failure_ = error;
+    is_stopping_ = true;
+  }
+  wake_jobs();
+  if (error) announce_change();
 }
 
 void Instance::mark_closed() {
-  const std::lock_guard lock(mutex_);
-  is_closed_ = true;
-  directory.reset();
-  changed_.notify_all();
+  {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(is_closed_, true)) return;
+    directory.reset();
+  }
+  announce_change();
 }
 
 }  // namespace highwater::streams

@@ -1,4 +1,4 @@
-// What the threads of one running application share. Thread-safe.
+// What the workers of one running application share. Thread-safe.
 #pragma once
 
 #include <highwater/streams/application.h>
@@ -13,9 +13,11 @@
 #include <optional>
 #include <vector>
 
+#include "machines/supervisor/supervisor.h"
 #include "streams/operators/task.h"
 #include "streams/runtime/memory_pool.h"
 #include "streams/runtime/state_directory.h"
+#include "streams/runtime/topic_history.h"
 #include "streams/runtime/topic_layout.h"
 
 namespace highwater::streams {
@@ -23,76 +25,91 @@ namespace highwater::streams {
 std::int64_t monotonic_ms();
 std::int64_t wall_clock_ms();
 
-// One thread owns a task. It holds the mutex while it changes the task, and queries hold it for one page.
+// One worker owns a task. It holds the mutex while it changes the task, and queries hold it for one page.
 struct SharedTask {
   std::mutex mutex;
   std::unique_ptr<DiskStorage> storage;
   std::unique_ptr<Task> task;  // null once closed
   std::atomic<TaskStatus::Role> role = TaskStatus::Role::standby;
 
-  // These require the mutex. Only a corrupt database gives an error that a restart of the thread repairs.
+  // These require the mutex. Only a corrupt database gives an error that a restart of the worker repairs.
   Result<void> check() const;
   std::vector<Store*> stores() const;
   std::size_t cached_bytes() const;
+  bool has_open_storage() const { return storage && storage->is_open(); }
   // Everything must be committed.
   Result<void> checkpoint() const;
 };
 
-struct ThreadStatus {
+struct JobStatus {
   State state = State::rebalancing;
-  std::optional<Error> error;
   std::vector<TaskStatus> tasks;
   std::size_t cache_bytes = 0;
 };
 
+struct JobHealth {
+  supervisor::Status status;
+  std::optional<Error> error;  // while it cannot progress
+};
+
 class Instance {
  public:
-  // Constant once the threads run.
+  explicit Instance(kafka::Runtime shared_runtime) : runtime(std::move(shared_runtime)) {}
+
+  // Constant once the jobs run.
+  kafka::Runtime runtime;
   Plan plan;
   Settings settings;
-  TopicLayout layout;
+  TopicLayout layout;  // at the start; the ids and partition counts of sources may have changed
   ApplicationOptions options;
   std::unique_ptr<StateDirectory> directory;
+  std::unique_ptr<TopicHistory> history;
+  std::vector<std::function<void()>> wakers;  // of all jobs
 
   std::atomic<bool> is_paused = false;
+  std::atomic<std::uint64_t> lag_requests = 0;  // paused partitions are not fetched, so their ends must be listed
   std::atomic<std::uint64_t> restored = 0;
   std::atomic<std::uint64_t> commits = 0;
 
-  // Returns null while another thread has the task.
-  Result<std::shared_ptr<SharedTask>> open_task(TaskId id, TaskHost& host);
+  // Returns null while another worker has the task. `topics` has the ids that its database must match.
+  Result<std::shared_ptr<SharedTask>> open_task(TaskId id, const TopicLayout& topics, TaskHost& host);
   void close_task(TaskId id);
   std::shared_ptr<SharedTask> find_task(TaskId id) const;
-  // Deletes the state of tasks that have been elsewhere for state.cleanup.delay.ms.
-  void remove_unused_state();
+  // Deletes the state of tasks that have been elsewhere for state.cleanup.delay.ms. Returns whether some is left.
+  bool remove_unused_state();
 
   void set_assignment(std::vector<ThreadInfo> threads);
   Result<Location> locate(TaskId id) const;
 
-  void publish(std::int64_t thread, ThreadStatus status, const TaskCounters& added = {});
+  // A job is a worker, by its number, or global_job.
+  void publish(std::int64_t job, JobStatus status, const TaskCounters& added = {});
+  void publish_health(std::int64_t job, JobHealth health);
+  void warn(const std::string& text) const;
   Status status() const;
   bool wait(State state, Milliseconds limit) const;
+  bool has_global_tables_loaded() const;
 
-  // Runs a thread's work until the application stops, and again after each error that may be temporary.
-  void supervise(std::int64_t thread, const std::function<Result<void>()>& work);
-  // Returns false if the application stops first.
-  bool wait_for_global_tables() const;
+  void wake_jobs() const;
   bool is_stopping() const { return is_stopping_; }
-  void stop();
+  // With an error, the application has failed.
+  void stop(const std::optional<Error>& error = {});
   void mark_closed();
 
-  static constexpr std::int64_t global_thread = -1;
+  static constexpr std::int64_t global_job = -1;
 
  private:
   State state_locked() const;
+  void announce_change() const;
 
   mutable std::mutex mutex_;
   mutable std::condition_variable changed_;
   std::map<TaskId, std::shared_ptr<SharedTask>> tasks_;
   std::map<TaskId, std::int64_t> unused_since_;
   std::vector<ThreadInfo> assignment_;
-  std::map<std::int64_t, ThreadStatus> threads_;
+  std::map<std::int64_t, JobStatus> jobs_;
+  std::map<std::int64_t, JobHealth> health_;
   TaskCounters counters_;
-  std::optional<Error> failure_;
+  std::optional<Error> failure_;  // implies is_stopping_
   std::atomic<bool> is_stopping_ = false;
   bool is_closed_ = false;
 };

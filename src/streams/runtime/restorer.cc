@@ -1,14 +1,17 @@
 #include "streams/runtime/restorer.h"
 
-namespace highwater::streams {
+#include "foundation/base/try.h"
 
-Result<void> open_consumer(std::unique_ptr<kafka::Consumer>& consumer, const Config& config) {
-  if (consumer) return {};
-  Result<kafka::Consumer> opened = kafka::Consumer::open(config);
-  if (!opened) return std::unexpected(opened.error());
-  consumer = std::make_unique<kafka::Consumer>(std::move(*opened));
-  return {};
+namespace highwater::streams {
+namespace {
+
+std::unexpected<Error> discard_state(SharedTask& task, const std::string& topic) {
+  const std::lock_guard lock(task.mutex);
+  task.storage->invalidate();
+  return failure(Error::Kind::closed, "The local state is ahead of topic '" + topic + "' and is restored again");
 }
+
+}  // namespace
 
 kafka::Partitions Restorer::partitions_of(const SharedTask& task) const {
   kafka::Partitions partitions;
@@ -17,72 +20,88 @@ kafka::Partitions Restorer::partitions_of(const SharedTask& task) const {
   return partitions;
 }
 
-Result<void> Restorer::follow(std::span<SharedTask* const> tasks) {
-  changelogs_.clear();
-  consumer_.reset();
+kafka::Partitions Restorer::all_partitions() const {
   kafka::Partitions partitions;
+  for (const auto& [partition, changelog] : changelogs_) partitions.insert(partition);
+  return partitions;
+}
+
+Result<void> Restorer::follow(std::span<SharedTask* const> tasks) {
+  consumer_.reset();
+  changelogs_.clear();
   for (SharedTask* shared : tasks) {
     Task& task = *shared->task;
-    partitions.merge(partitions_of(*shared));
-    for (const std::size_t store : task.subtopology().stores)
-      changelogs_[{instance_.layout.changelogs[store].name, task.options().partition}] = {shared, &task.store(store)};
+    for (const std::size_t store : task.subtopology().stores) {
+      const ClusterTopic& topic = instance_.layout.changelogs[store];
+      changelogs_[{topic.name, task.options().partition}] = {shared, &task.store(store), topic.id};
+    }
   }
-  if (changelogs_.empty()) {
-    uncommitted_.reset();
-    return {};
-  }
+  return changelogs_.empty() ? Result<void>() : list_ends();
+}
+
+// The ends include open transactions: one that commits is part of the state.
+Result<void> Restorer::list_ends() {
   Config config = instance_.settings.restore_consumer;
-  Result<void> done = open_consumer(consumer_, config);
   config["isolation.level"] = "read_uncommitted";
-  if (done) done = open_consumer(uncommitted_, config);
-  if (done) done = refresh_ends();
-  if (done) done = consumer_->assign(partitions);
+  HW_ASSIGN(kafka::Consumer uncommitted, kafka::Consumer::open(config, instance_.runtime));
+  HW_ASSIGN(kafka::Offsets ends, uncommitted.offsets_for(all_partitions(), kafka::latest));
+  for (auto& [partition, changelog] : changelogs_) {
+    changelog.end = ends[partition];
+    if (changelog.store->offset() > changelog.end) return discard_state(*changelog.task, partition.topic);
+  }
+  return {};
+}
+
+Result<void> Restorer::open_consumer() {
+  HW_ASSIGN(kafka::Consumer opened, kafka::Consumer::open(instance_.settings.restore_consumer, instance_.runtime));
+  consumer_ = std::make_unique<kafka::Consumer>(std::move(opened));
+  consumer_->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
+  consumer_->on_ready(wake_);
+  HW_TRY(consumer_->assign(all_partitions()));
   for (const auto& [partition, changelog] : changelogs_)
-    if (done) done = consumer_->seek(partition, changelog.store->offset());
-  return done;
+    HW_TRY(consumer_->seek_to(partition, {changelog.topic_id, changelog.store->offset()}));
+  return {};
+}
+
+Result<void> Restorer::on_topic_event(const kafka::TopicEvent& event) {
+  using Kind = kafka::TopicEvent::Kind;
+  // The next worker looks the topics up, and fails if one was replaced.
+  if (event.kind == Kind::deleted || event.kind == Kind::recreated) return failure(Error::Kind::closed, event.text);
+  const auto found = changelogs_.find(event.partition);
+  if (found == changelogs_.end()) return {};
+  if (event.kind == Kind::log_truncated) return discard_state(*found->second.task, event.partition.topic);
+  if (event.kind == Kind::records_removed && !found->second.store->definition().retention)
+    instance_.warn("The state may be incomplete: " + event.text);
+  return {};
 }
 
 Result<void> Restorer::release(const SharedTask& task) {
   const kafka::Partitions partitions = partitions_of(task);
   for (const kafka::Partition& partition : partitions) changelogs_.erase(partition);
-  return changelogs_.empty() ? follow({}) : consumer_->pause(partitions);
+  if (changelogs_.empty()) consumer_.reset();
+  return consumer_ ? consumer_->pause(partitions) : Result<void>();
 }
 
-Result<void> Restorer::refresh_ends() {
-  if (changelogs_.empty()) return {};
-  kafka::Partitions partitions;
-  for (const auto& [partition, changelog] : changelogs_) partitions.insert(partition);
-  Result<kafka::Offsets> ends = uncommitted_->offsets_for(partitions, kafka::latest);
-  if (!ends) return std::unexpected(ends.error());
-  for (auto& [partition, changelog] : changelogs_) {
-    changelog.end = (*ends)[partition];
-    if (changelog.store->offset() <= changelog.end) continue;
-    const std::lock_guard lock(changelog.task->mutex);
-    changelog.task->storage->invalidate();
-    return failure(Error::Kind::closed,
-                   "The local state is ahead of topic '" + partition.topic + "' and is restored again");
-  }
-  return {};
-}
-
-Result<bool> Restorer::poll(Milliseconds limit) {
+Result<bool> Restorer::poll() {
   if (changelogs_.empty()) return false;
-  const Result<kafka::Records> records = consumer_->poll(limit);
-  if (!records) return std::unexpected(records.error());
-  for_each_run(*records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
+  if (!consumer_) HW_TRY(open_consumer());
+  HW_ASSIGN(const kafka::Records records, consumer_->poll(Milliseconds(0)));
+  for_each_run(records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
     const Changelog& changelog = changelogs_.at(partition);
     const std::lock_guard lock(changelog.task->mutex);
     changelog.task->task->stop();
-    for (const kafka::Received& record : run) changelog.store->restore(record.key, record.value);
+    for (const kafka::Received& record : run)
+      changelog.store->restore(record.key, record.value,
+                               record.headers.empty() ? "" : record.headers.front().value.value_or(""));
   });
-  instance_.restored += records->size();
+  instance_.restored += records.size();
   // The position also passes transaction markers and aborted records.
-  for (const auto& [partition, changelog] : changelogs_) {
-    const Result<std::int64_t> position = consumer_->position(partition);
-    if (!position) return std::unexpected(position.error());
-    changelog.store->set_offset(*position);
+  for (auto& [partition, changelog] : changelogs_) {
+    HW_ASSIGN(const std::int64_t position, consumer_->position(partition));
+    changelog.store->set_offset(position);
+    changelog.end = std::max(changelog.end, position + consumer_->lag(partition).value_or(0));
   }
-  return !records->empty();
+  return !records.empty();
 }
 
 std::int64_t Restorer::lag(const SharedTask& task) const {

@@ -1,9 +1,10 @@
-// Applies changelogs to the stores of one thread's restoring and standby tasks. It has consumers only while there are
-// any.
+// Applies changelogs to the stores of one worker's restoring and standby tasks. It has a consumer only while there is
+// something to read or to wait for.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -28,32 +29,35 @@ void for_each_run(const kafka::Records& records, Visit visit) {
 
 class Restorer {
  public:
-  explicit Restorer(Instance& instance) : instance_(instance) {}
+  // `wake` announces that poll() has work.
+  Restorer(Instance& instance, std::function<void()> wake) : instance_(instance), wake_(std::move(wake)) {}
 
-  // Replaces the set of tasks.
+  // Replaces the set of tasks, and lists the ends of their changelogs.
   Result<void> follow(std::span<SharedTask* const> tasks);
   Result<void> release(const SharedTask& task);
-  // The ends include open transactions: one that commits is part of the state.
-  Result<void> refresh_ends();
-  // Returns whether there were records.
-  Result<bool> poll(Milliseconds limit);
+  // Does not wait. Returns whether there were records.
+  Result<bool> poll();
   std::int64_t lag(const SharedTask& task) const;
+  std::optional<Error> trouble() const { return consumer_ ? consumer_->trouble() : std::nullopt; }
 
  private:
   struct Changelog {
     SharedTask* task = nullptr;
     Store* store = nullptr;
+    std::string topic_id;
     std::int64_t end = 0;
   };
 
   kafka::Partitions partitions_of(const SharedTask& task) const;
+  kafka::Partitions all_partitions() const;
+  Result<void> list_ends();
+  Result<void> open_consumer();
+  Result<void> on_topic_event(const kafka::TopicEvent& event);
 
   Instance& instance_;
+  std::function<void()> wake_;
   std::map<kafka::Partition, Changelog> changelogs_;
-  std::unique_ptr<kafka::Consumer> consumer_;
-  std::unique_ptr<kafka::Consumer> uncommitted_;  // only lists offsets
+  std::unique_ptr<kafka::Consumer> consumer_;  // from the first poll() while there are changelogs
 };
-
-Result<void> open_consumer(std::unique_ptr<kafka::Consumer>& consumer, const Config& config);
 
 }  // namespace highwater::streams

@@ -11,6 +11,9 @@
 #include <map>
 #include <mutex>
 #include <system_error>
+#include <utility>
+
+#include "foundation/base/try.h"
 
 namespace highwater::streams {
 namespace {
@@ -56,7 +59,6 @@ rocksdb::Options database_options(const BlockCache& cache) {
   rocksdb::Options options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.prefix_extractor = std::make_shared<KeyWithoutSlot>();
-  options.create_if_missing = true;
   options.compression = rocksdb::kLZ4Compression;
   options.compaction_style = rocksdb::kCompactionStyleUniversal;
   options.level0_file_num_compaction_trigger = 6;
@@ -85,22 +87,26 @@ class RocksStorage final : public DiskStorage {
   Result<void> open_existing() {
     std::error_code error;
     if (!std::filesystem::exists(directory_ + "/CURRENT", error)) return wipe();
+    exists_ = true;
     std::string identity;
-    const Result<void> opened = open_database();
-    const Result<bool> found = opened ? get(identity_key, identity) : std::unexpected(opened.error());
+    const Result<bool> found = get(identity_key, identity);
     if (!found && !is_invalid_) return std::unexpected(found.error());
     return identity == identity_ ? Result<void>() : wipe();
   }
 
   Result<bool> get(std::string_view key, std::string& value) override {
-    if (!database_) return false;
+    if (!exists_) return false;
+    HW_TRY(open_database());
+    was_read_ = true;
     const rocksdb::Status status = database_->Get({}, key, &value);
     if (status.ok() || status.IsNotFound()) return status.ok();
     return std::unexpected(check(status).error());
   }
 
   Result<void> scan(std::string_view from, std::string_view to, const Visit& visit) override {
-    if (!database_) return {};
+    if (!exists_) return {};
+    HW_TRY(open_database());
+    was_read_ = true;
     const bool is_one_key = from.size() == to.size() && from.size() > slot_bytes &&
                             to.starts_with(from.substr(0, from.size() - slot_bytes));
     // Iterators are expensive to create. A nested scan finds none to reuse.
@@ -125,10 +131,8 @@ class RocksStorage final : public DiskStorage {
   }
 
   Result<void> write() override {
-    if (!database_) {
-      if (const Result<void> opened = open_database(); !opened) return opened;
-      stage(identity_key, identity_);
-    }
+    HW_TRY(open_database());
+    if (!std::exchange(exists_, true)) stage(identity_key, identity_);
     drop_scanners();
     rocksdb::WriteOptions options;
     options.disableWAL = true;
@@ -146,6 +150,13 @@ class RocksStorage final : public DiskStorage {
     return flushed;
   }
 
+  void close_if_unused() override {
+    if (std::exchange(was_read_, false)) return;
+    drop_scanners();
+    database_.reset();
+  }
+
+  bool is_open() const override { return database_ != nullptr; }
   void expire(std::string_view prefix, std::int64_t time) override { unflushed_limits_[std::string(prefix)] = time; }
   void invalidate() override { is_invalid_ = true; }
   bool is_invalid() const override { return is_invalid_; }
@@ -163,9 +174,13 @@ class RocksStorage final : public DiskStorage {
     return failure(Error::Kind::damaged, "RocksDB in " + directory_ + ": " + status.ToString());
   }
   Result<void> open_database() {
+    if (database_) return {};
+    // A directory that was deleted meanwhile must not pass for empty state.
+    options_.create_if_missing = !exists_;
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(options_, directory_, &opened);
     database_.reset(opened);
+    if (exists_ && status.IsInvalidArgument()) is_invalid_ = true;
     return check(status);
   }
   void drop_scanners() {
@@ -175,7 +190,7 @@ class RocksStorage final : public DiskStorage {
   Result<void> wipe() {
     drop_scanners();
     database_.reset();
-    is_invalid_ = false;
+    is_invalid_ = exists_ = false;
     std::error_code error;
     std::filesystem::remove_all(directory_, error);
     if (error) return failure(Error::Kind::config, "Cannot delete " + directory_ + ": " + error.message());
@@ -192,6 +207,8 @@ class RocksStorage final : public DiskStorage {
   std::unique_ptr<Scanner> range_scanner_;
   rocksdb::WriteBatch batch_;
   rocksdb::Status staged_;
+  bool exists_ = false;  // on disk, whether open or not
+  bool was_read_ = false;
   bool is_invalid_ = false;
 };
 

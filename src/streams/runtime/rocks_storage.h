@@ -25,6 +25,10 @@ class DiskStorage : public Storage {
 
   // Moves what was written from memory to disk.
   virtual Result<void> flush() = 0;
+  // After flush(): frees the descriptors and memory of a database that was not read since the previous call. The next
+  // use opens it again.
+  virtual void close_if_unused() = 0;
+  virtual bool is_open() const = 0;
   // The destructor deletes an invalid database.
   virtual void invalidate() = 0;
   virtual bool is_invalid() const = 0;

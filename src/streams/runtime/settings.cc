@@ -86,6 +86,7 @@ Result<void> complete_client_settings(Settings& settings) {
     return failure(Error::Kind::config, "Remove transactional.id and set processing.guarantee=exactly_once_v2");
   if (text_setting(settings.producer, "acks") == "0")
     return failure(Error::Kind::config, "acks=0 cannot guarantee that results are written: use acks=all");
+  settings.creates_sinks = text_setting(settings.producer, "allow.auto.create.topics") != "false";
   settings.consumer.insert({{"auto.offset.reset", "earliest"},
                             {"allow.auto.create.topics", "false"},
                             {"client.id", settings.application_id},
@@ -102,6 +103,8 @@ Result<void> complete_client_settings(Settings& settings) {
     if (whole_number<std::int64_t>(timeout).value_or(max_time) <= settings.commit_interval_ms)
       return failure(Error::Kind::config, "transaction.timeout.ms must be greater than commit.interval.ms");
   }
+  settings.impatient_admin = settings.admin;
+  settings.impatient_admin.insert({{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}});
   settings.restore_consumer = settings.consumer;
   for (const char* key : {"group.id", "group.instance.id", "partition.assignment.strategy"})
     settings.restore_consumer.erase(key);

@@ -13,6 +13,7 @@ struct Settings {
   std::string directory;  // state.dir/application.id
   std::string server;
   bool is_exactly_once = false;
+  bool creates_sinks = true;  // the producer lets the brokers create a missing topic
   std::int64_t threads = 1;
   std::int64_t standbys = 0;
   std::int64_t replication_factor = -1;
@@ -28,6 +29,7 @@ struct Settings {
   Config restore_consumer;  // without a group
   Config producer;
   Config admin;
+  Config impatient_admin;  // for requests that delay processing
   Config topic;
 
   static Result<Settings> read(const Config& config);

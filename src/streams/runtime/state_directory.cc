@@ -11,7 +11,7 @@
 #include <system_error>
 
 #include "foundation/base/whole_number.h"
-#include "streams/operators/plan.h"
+#include "streams/runtime/topic_history.h"
 
 namespace highwater::streams {
 
@@ -75,6 +75,7 @@ Result<void> StateDirectory::remove_all() const {
   all.push_back({global_subtopology, 0});
   for (const TaskId task : all)
     if (const Result<void> removed = remove(task); !removed) return removed;
+  TopicHistory::remove_file(path_);
   ::unlink((path_ + "/process.id").c_str());
   ::rmdir(path_.c_str());
   return {};

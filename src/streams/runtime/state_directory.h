@@ -1,4 +1,4 @@
-// An instance's directory: a locked file with its process id, and one database for each task.
+// An instance's directory: a locked file with its process id, its TopicHistory, and one database for each task.
 #pragma once
 
 #include <memory>

@@ -17,10 +17,11 @@ namespace highwater::streams {
 
 struct TaskInput {
   kafka::Partition partition;
+  std::string topic_id;
   std::size_t index = 0;      // among the subtopology's inputs
   std::int64_t fetched = -1;  // the consumer's position
   std::int64_t committed = -1;
-  std::int64_t end = -1;
+  std::int64_t end = -1;  // as last listed; what a fetch reports says nothing about the other inputs
   bool is_paused = false;
   RecordQueue queue;
   std::optional<std::int64_t> front_timestamp;  // set once the task has prepared the first record
@@ -38,6 +39,10 @@ class TaskInputs {
   void add(Task& task, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice);
   // Processes a limited number of buffered records.
   Outcome process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice slice);
+  // When the wait of max.task.idle.ms for an input without records ends.
+  std::optional<std::int64_t> idle_until(std::int64_t max_idle_ms) const {
+    return idle_since_ ? std::optional(*idle_since_ + max_idle_ms) : std::nullopt;
+  }
 
  private:
   std::optional<Outcome> must_wait(const TaskInput& next, std::int64_t now, std::int64_t max_idle_ms);

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <semaphore>
 
+#include "foundation/base/try.h"
 #include "protocol/api/error_code.h"
+#include "streams/runtime/positions.h"
 
 namespace highwater::streams {
 namespace {
@@ -27,6 +29,7 @@ TopicLayout name_topics(const Plan& plan, const std::string& application) {
 
 // A topic that was just created takes a moment to reach every broker.
 Result<kafka::TopicFacts> describe_new_topic(kafka::Admin& admin, const std::string& name, int attempts) {
+  const kafka::BlockingScope blocking;
   for (std::binary_semaphore timer(0);; (void)timer.try_acquire_for(Milliseconds(50))) {
     Result<kafka::TopicFacts> facts = admin.describe_topic(name);
     if (--attempts == 0 || !failed_with(facts, api::ErrorCode::unknown_topic_or_partition)) return facts;
@@ -44,49 +47,95 @@ Result<void> ensure_topic(kafka::Admin& admin, const Settings& settings, Cluster
     if (!created && !failed_with(created, api::ErrorCode::topic_already_exists)) return created;
     facts = describe_new_topic(admin, topic.name, 600);
   }
-  if (!facts) return std::unexpected(facts.error());
+  HW_TRY(facts);
   topic.id = facts->id;
   if (std::ssize(facts->partitions) == topic.partitions) return {};
-  return failure(
-      Error::Kind::config,
-      fmt::format("Internal topic '{}' has {} partitions, but the inputs now need {}: use a new application.id",
+  return moved_keys(
+      fmt::format("Internal topic '{}' has {} partitions, but its inputs now have {}. Keys have moved, so "
+                  "the state must be built anew",
                   topic.name, facts->partitions.size(), topic.partitions));
 }
 
-Result<void> describe_sources(kafka::Admin& admin, const Plan& plan, TopicLayout& layout) {
+// A sink that the producer may create need not exist. Other errors show at the first write.
+Result<void> look_up_sink(kafka::Admin& admin, const Settings& settings, ClusterTopic& topic) {
+  if (!settings.creates_sinks) {
+    const Result<void> found = look_up(admin, "Sink", topic);
+    return !found && is_missing_topic(found.error()) ? found : Result<void>();
+  }
+  const Result<kafka::TopicFacts> facts = admin.describe_topic(topic.name);
+  if (facts) topic = {topic.name, facts->id, static_cast<std::int32_t>(facts->partitions.size())};
+  return {};
+}
+
+// An existing repartition topic keeps its partitions, unless it is combined with a topic that has another count.
+Result<void> count_partitions(kafka::Admin& admin, const Plan& plan, TopicLayout& layout) {
   std::vector<std::int32_t> counts(layout.topics.size());
-  for (const auto& [index, part] : plan.subtopologies) {
-    for (const std::size_t input : part.inputs) {
-      if (plan.graph.topics[input].is_internal) continue;
-      ClusterTopic& topic = layout.topics[input];
-      const Result<kafka::TopicFacts> facts = describe_new_topic(admin, topic.name, 20);
-      if (failed_with(facts, api::ErrorCode::unknown_topic_or_partition))
-        return failure(Error::Kind::config,
-                       fmt::format("Source topic '{}' does not exist: create it first", topic.name));
-      if (!facts) return std::unexpected(facts.error());
-      topic.id = facts->id;
-      counts[input] = static_cast<std::int32_t>(facts->partitions.size());
+  bool has_run = false;
+  for (std::size_t i = 0; i < counts.size(); ++i) {
+    ClusterTopic& topic = layout.topics[i];
+    if (plan.graph.topics[i].is_internal) {
+      const Result<kafka::TopicFacts> facts = admin.describe_topic(topic.name);
+      if (failed_with(facts, api::ErrorCode::unknown_topic_or_partition)) continue;
+      HW_TRY(facts);
+      counts[i] = static_cast<std::int32_t>(facts->partitions.size());
+      has_run = true;
+    } else if (is_source(plan, i)) {
+      Result<void> found = look_up(admin, "Source", topic);
+      if (!found && is_missing_topic(found.error())) found.error().kind = Error::Kind::config;
+      HW_TRY(found);
+      counts[i] = topic.partitions;
     }
   }
   const Result<std::vector<std::int32_t>> all = plan.partition_counts(counts);
-  if (!all) return std::unexpected(all.error());
+  if (!all) return has_run ? moved_keys(all.error().text) : std::unexpected(all.error());
   for (std::size_t i = 0; i < counts.size(); ++i)
-    layout.topics[i].partitions = plan.graph.topics[i].is_internal ? (*all)[i] : counts[i];
+    if (plan.graph.topics[i].is_internal) layout.topics[i].partitions = (*all)[i];
+  return {};
+}
+
+Result<void> check_inputs_of_stores(const Plan& plan, const TopicLayout& before, const TopicLayout& now) {
+  for (const auto& [index, part] : plan.subtopologies) {
+    if (index == global_subtopology || part.stores.empty()) continue;
+    for (const std::size_t input : part.inputs)
+      if (now.topics[input].partitions != before.topics[input].partitions)
+        return moved_keys(
+            fmt::format("Topic '{}' now has {} partitions instead of {}. Keys have moved, so store '{}' "
+                        "must be built anew",
+                        now.topics[input].name, now.topics[input].partitions, before.topics[input].partitions,
+                        plan.graph.stores[part.stores.front()].name));
+  }
   return {};
 }
 
 }  // namespace
 
-Result<TopicLayout> TopicLayout::prepare(const Plan& plan, const Settings& settings) {
-  Result<kafka::Admin> admin = kafka::Admin::open(settings.admin);
-  if (!admin) return std::unexpected(admin.error());
+bool is_source(const Plan& plan, std::size_t topic) {
+  return std::ranges::any_of(plan.subtopologies,
+                             [topic](const auto& entry) { return std::ranges::count(entry.second.inputs, topic) > 0; });
+}
+
+bool is_missing_topic(const Error& error) {
+  return error.code == api::wire_code(api::ErrorCode::unknown_topic_or_partition);
+}
+
+Result<void> look_up(kafka::Admin& admin, std::string_view role, ClusterTopic& topic) {
+  Result<kafka::TopicFacts> facts = describe_new_topic(admin, topic.name, 20);
+  if (!facts && is_missing_topic(facts.error()))
+    facts.error().text = fmt::format("{} topic '{}' does not exist", role, topic.name);
+  HW_TRY(facts);
+  topic.id = facts->id;
+  topic.partitions = static_cast<std::int32_t>(facts->partitions.size());
+  return {};
+}
+
+Result<TopicLayout> TopicLayout::prepare(kafka::Admin& admin, const Plan& plan, const Settings& settings) {
   TopicLayout layout = name_topics(plan, settings.application_id);
-  Result<void> done = describe_sources(*admin, plan, layout);
-  for (std::size_t i = 0; done && i < layout.topics.size(); ++i)
+  HW_TRY(count_partitions(admin, plan, layout));
+  for (std::size_t i = 0; i < layout.topics.size(); ++i)
     if (plan.graph.topics[i].is_internal)
-      done = ensure_topic(*admin, settings, layout.topics[i],
-                          {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"segment.bytes", "52428800"}});
-  for (std::size_t i = 0; done && i < layout.changelogs.size(); ++i) {
+      HW_TRY(ensure_topic(admin, settings, layout.topics[i],
+                          {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"segment.bytes", "52428800"}}));
+  for (std::size_t i = 0; i < layout.changelogs.size(); ++i) {
     const StoreDefinition& store = plan.graph.stores[i];
     ClusterTopic& topic = layout.changelogs[i];
     if (topic.name.empty()) continue;
@@ -94,26 +143,51 @@ Result<TopicLayout> TopicLayout::prepare(const Plan& plan, const Settings& setti
       topic.partitions = std::max(topic.partitions, layout.topics[input].partitions);
     Config defaults{{"cleanup.policy", store.retention ? "compact,delete" : "compact"}};
     if (store.retention) defaults["retention.ms"] = std::to_string(*store.retention + settings.additional_retention_ms);
-    done = ensure_topic(*admin, settings, topic, std::move(defaults));
+    HW_TRY(ensure_topic(admin, settings, topic, std::move(defaults)));
   }
-  if (!done) return std::unexpected(done.error());
   return layout;
 }
 
-Result<void> delete_internal_topics_and_group(const Plan& plan, const Settings& settings) {
-  Result<kafka::Admin> admin = kafka::Admin::open(settings.admin);
-  if (!admin) return std::unexpected(admin.error());
+Result<TopicLayout> TopicLayout::refreshed(kafka::Admin& admin, const Plan& plan, const Settings& settings) const {
+  for (const ClusterTopic& before : internal_topics(plan)) {
+    ClusterTopic topic = before;
+    HW_TRY(look_up(admin, "Internal", topic));
+    if (topic.id != before.id) return lost_internal_topic(topic.name);
+    if (topic.partitions != before.partitions)
+      return moved_keys(
+          fmt::format("Internal topic '{}' now has {} partitions instead of {}. Keys have moved, so the "
+                      "state must be built anew",
+                      topic.name, topic.partitions, before.partitions));
+  }
+  TopicLayout now = *this;
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    if (plan.graph.topics[i].is_internal) continue;
+    HW_TRY(is_source(plan, i) ? look_up(admin, "Source", now.topics[i]) : look_up_sink(admin, settings, now.topics[i]));
+  }
+  HW_TRY(check_inputs_of_stores(plan, *this, now));
+  return now;
+}
+
+std::vector<ClusterTopic> TopicLayout::internal_topics(const Plan& plan) const {
+  std::vector<ClusterTopic> internal;
+  for (const ClusterTopic& topic : changelogs)
+    if (!topic.name.empty()) internal.push_back(topic);
+  for (std::size_t i = 0; i < topics.size(); ++i)
+    if (plan.graph.topics[i].is_internal) internal.push_back(topics[i]);
+  return internal;
+}
+
+std::unexpected<Error> lost_internal_topic(const std::string& name) {
+  return lost_state(fmt::format("Internal topic '{}' was deleted or recreated, so the state must be built anew", name));
+}
+
+Result<void> delete_internal_topics_and_group(kafka::Admin& admin, const Plan& plan, const Settings& settings) {
   // First, since the brokers refuse this while an instance runs.
-  const Result<void> ended = admin->delete_group(settings.application_id);
+  const Result<void> ended = admin.delete_group(settings.application_id);
   if (!ended && !failed_with(ended, api::ErrorCode::group_id_not_found)) return ended;
-  const TopicLayout layout = name_topics(plan, settings.application_id);
-  std::vector<ClusterTopic> internal = layout.changelogs;
-  for (std::size_t i = 0; i < layout.topics.size(); ++i)
-    if (plan.graph.topics[i].is_internal) internal.push_back(layout.topics[i]);
-  for (const ClusterTopic& topic : internal) {
-    if (topic.name.empty()) continue;
-    const Result<void> deleted = admin->delete_topic(topic.name);
-    if (!deleted && !failed_with(deleted, api::ErrorCode::unknown_topic_or_partition)) return deleted;
+  for (const ClusterTopic& topic : name_topics(plan, settings.application_id).internal_topics(plan)) {
+    const Result<void> deleted = admin.delete_topic(topic.name);
+    if (!deleted && !is_missing_topic(deleted.error())) return deleted;
   }
   return {};
 }

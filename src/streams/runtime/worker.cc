@@ -1,35 +1,40 @@
 #include "streams/runtime/worker.h"
 
 #include <algorithm>
-#include <cstdio>
+
+#include "foundation/base/try.h"
 
 namespace highwater::streams {
 namespace {
 
-constexpr std::int64_t idle_poll_ms = 50;
+constexpr std::int64_t step_ms = 10;    // then other jobs get the thread
 constexpr std::int64_t round_ms = 200;  // of all tasks
 constexpr std::int64_t min_slice_ms = 5;
 constexpr std::int64_t min_listing_interval_ms = 10;
-constexpr std::int64_t lag_interval_ms = 1'000;
-constexpr std::size_t queued_bytes_per_thread = 32 << 20;
-
-bool has_elapsed(std::int64_t& since, std::int64_t interval) {
-  const std::int64_t now = monotonic_ms();
-  if (now - since < interval) return false;
-  since = now;
-  return true;
-}
+constexpr std::int64_t paused_listing_interval_ms = 1'000;
+constexpr std::int64_t topic_check_interval_ms = 10'000;  // while records come
+constexpr std::size_t queued_bytes_per_worker = 32 << 20;
 
 }  // namespace
 
-Result<void> Worker::run() {
-  if (!instance_.wait_for_global_tables()) return {};
-  connect();
-  while (ok() && !instance_.is_stopping()) {
-    for (const auto step : {&Worker::update_pauses, &Worker::poll, &Worker::apply_assignment, &Worker::restore,
-                            &Worker::process, &Worker::limit_memory, &Worker::run_timers})
-      if (ok()) (this->*step)();
-  }
+Result<Milliseconds> Worker::step() {
+  if (!consumer_) connect();
+  const std::int64_t end = monotonic_ms() + step_ms;
+  do {
+    delay_ = kafka::Task::until_woken;
+    for (const auto part : {&Worker::update_pauses, &Worker::poll, &Worker::apply_assignment, &Worker::restore,
+                            &Worker::process, &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
+      if (ok()) (this->*part)();
+  } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
+  if (ok()) refresh_positions();
+  publish();
+  HW_TRY(result_);
+  update_health();
+  return delay_;
+}
+
+Result<void> Worker::finish() {
+  if (!writer_) return {};
   checkpoint();
   publish();
   return result_;
@@ -39,14 +44,16 @@ void Worker::update_pauses() {
   if (is_paused_ != instance_.is_paused) {
     is_paused_ = !is_paused_;
     commit();
+    run_again_in(0);
   }
   const std::size_t limit =
-      std::clamp<std::size_t>(queued_bytes_per_thread / (active_inputs_.size() + 1), 256 << 10, 4 << 20);
+      std::clamp<std::size_t>(queued_bytes_per_worker / (active_inputs_.size() + 1), 256 << 10, 4 << 20);
   for (const auto& [partition, entry] : active_inputs_) {
     TaskInput& input = *entry.second;
     const bool pauses = is_paused_ || input.queue.bytes() > (input.is_paused ? limit / 4 : limit);
-    if (std::exchange(input.is_paused, pauses) != pauses)
-      ok(pauses ? consumer_->pause({partition}) : consumer_->resume({partition}));
+    if (std::exchange(input.is_paused, pauses) == pauses) continue;
+    ok(pauses ? consumer_->pause({partition}) : consumer_->resume({partition}));
+    run_again_in(0);
   }
 }
 
@@ -55,14 +62,21 @@ TimeSlice Worker::time_slice() const {
 }
 
 void Worker::poll() {
-  const Result<kafka::Records> records = consumer_->poll(std::exchange(poll_limit_, Milliseconds(idle_poll_ms)));
+  const Result<kafka::Records> records = consumer_->poll(Milliseconds(0));
+  // What was read from a deleted topic cannot be read again.
+  if (!replaced_topic_.empty()) checkpoint();
   if (!ok(records)) return;
+  if (records->empty()) return refresh_positions();
+  run_again_in(0);
+  active_at_ = monotonic_ms();
+  // Nothing tells a producer that its topic was replaced. No transaction is open here.
+  if (!has_uncommitted_work_ && active_at_ - topics_checked_at_ >= topic_check_interval_ms && !ok(check_topics()))
+    return;
   for_each_run(*records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
     const auto [task, input] = active_inputs_.at(partition);
     const std::lock_guard lock(task->shared->mutex);
     task->inputs.add(*task->shared->task, *input, run, time_slice());
   });
-  if (records->empty()) refresh_positions();
 }
 
 void Worker::process() {
@@ -76,11 +90,16 @@ void Worker::process() {
     Task& task = *owned.shared->task;
     if (owned.shared->role == Role::active && !is_paused_) {
       const TaskInputs::Outcome outcome = owned.inputs.process(task, now, settings_.max_idle_ms, time_slice());
-      if (outcome == TaskInputs::Outcome::has_more) poll_limit_ = {};
+      if (outcome == TaskInputs::Outcome::has_more) run_again_in(0);
+      if (const auto until = owned.inputs.idle_until(settings_.max_idle_ms); until && *until > now)
+        run_again_in(*until - now);
       needs_ends |= outcome == TaskInputs::Outcome::needs_end_offsets;
-      has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock) || task.counters().consumed > 0;
+      has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock);
+      if (const auto due = task.next_punctuation(Clock::wall_clock)) run_again_in(*due - wall_clock);
       wants_commit |= task.take_commit_request();
     }
+    if (task.counters().consumed > 0) has_uncommitted_work_ = has_uncommitted_input_ = true;
+    if (owned.shared->has_open_storage()) checkpoint_timer_.arm(now);
     cached_bytes += owned.shared->cached_bytes();
     counters_ += std::exchange(task.counters(), {});
     ok(owned.shared->check());
@@ -90,7 +109,7 @@ void Worker::process() {
   if (wants_commit) commit();
   if (!needs_ends) return;
   const std::int64_t delay = std::max<std::int64_t>(ends_listed_at_ + min_listing_interval_ms - now, 0);
-  poll_limit_ = std::min(poll_limit_, Milliseconds(delay));
+  run_again_in(delay);
   if (delay == 0) refresh_ends();
 }
 
@@ -98,8 +117,10 @@ void Worker::process() {
 void Worker::refresh_positions() {
   for (const auto& [partition, entry] : active_inputs_) {
     if (!ok()) return;
+    if (partition.topic == replaced_topic_) continue;
     if (const Result<std::int64_t> position = consumer_->position(partition); ok(position))
       entry.second->fetched = *position;
+    has_uncommitted_work_ |= entry.second->position() != entry.second->committed;
   }
 }
 
@@ -116,22 +137,38 @@ void Worker::commit() {
   if (!ok()) return;
   refresh_positions();
   kafka::Offsets offsets;
+  Positions positions;
   for (const auto& [partition, entry] : active_inputs_) {
-    offsets[partition] = entry.second->position();
-    has_uncommitted_work_ |= entry.second->position() != entry.second->committed;
+    positions[partition] = {entry.second->topic_id, entry.second->position()};
+    if (partition.topic != replaced_topic_) offsets[partition] = entry.second->position();
   }
-  if (ok() && has_uncommitted_work_ && ok(writer_->commit(tasks_in(Role::active), offsets))) {
+  if (ok() && has_uncommitted_work_ && ok(writer_->commit(tasks_in(Role::active), offsets, positions))) {
     for (const auto& [partition, entry] : active_inputs_) entry.second->committed = entry.second->position();
+    instance_.history->note_commit(positions);
     has_uncommitted_work_ = false;
+    if (std::exchange(has_uncommitted_input_, false)) runner_.on_progress();
+    checkpoint_timer_.arm(monotonic_ms());
+    cleanup_timer_.arm(monotonic_ms());
   }
-  committed_at_ = monotonic_ms();
+  commit_timer_.reset(monotonic_ms());
 }
 
 void Worker::checkpoint() {
   commit();
   for (const auto& [id, task] : tasks_)
     if (const std::lock_guard lock(task.shared->mutex); ok()) ok(task.shared->checkpoint());
-  checkpointed_at_ = monotonic_ms();
+  if (ok()) ok(instance_.history->save());
+  checkpoint_timer_.reset(monotonic_ms());
+}
+
+void Worker::close_unused_storage() {
+  const std::int64_t now = monotonic_ms();
+  const bool is_idle = now - active_at_ >= std::max<std::int64_t>(settings_.checkpoint_interval_ms / 2, 1'000);
+  for (const auto& [id, task] : tasks_) {
+    const std::lock_guard lock(task.shared->mutex);
+    if (ok() && is_idle && task.shared->storage) task.shared->storage->close_if_unused();
+    if (task.shared->has_open_storage()) checkpoint_timer_.arm(now);
+  }
 }
 
 void Worker::limit_memory() {
@@ -148,67 +185,90 @@ void Worker::limit_memory() {
       ++stores;
     }
   }
-  if (remaining < memory_.bytes() / 3 * 2) return;
+  if (remaining < memory_.bytes() / 3 * 2) return run_again_in(0);
   checkpoint();
+  std::size_t kept = 0;
   for (const auto& [id, task] : tasks_) {
     const std::lock_guard lock(task.shared->mutex);
     // Small stores stay complete, so that their lookups never reach the disk.
     for (Store* store : task.shared->stores())
       if (ok() && store->cached_bytes() * stores * 4 >= remaining) store->evict();
+    kept += task.shared->cached_bytes();
   }
+  if (kept < remaining) run_again_in(0);
 }
 
-void Worker::purge_repartition_topics() {
+// Returns false if it must be repeated.
+bool Worker::purge_repartition_topics() {
   kafka::Offsets offsets;
   for (const auto& [partition, entry] : active_inputs_) {
     const std::size_t topic = entry.first->shared->task->subtopology().inputs[entry.second->index];
     if (instance_.plan.graph.topics[topic].is_internal && entry.second->committed > 0)
       offsets[partition] = entry.second->committed;
   }
-  if (offsets.empty() || offsets == purged_) return;
+  if (offsets.empty() || offsets == purged_) return true;
   commit();  // no transaction stays open while this waits
-  Config config = settings_.admin;
-  config.insert({{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}});
-  Result<kafka::Admin> admin = kafka::Admin::open(config);
+  Result<kafka::Admin> admin = kafka::Admin::open(settings_.impatient_admin, instance_.runtime);
   const Result<kafka::Offsets> purged = admin ? admin->delete_records(offsets) : std::unexpected(admin.error());
   if (purged) {
     purged_ = offsets;
   } else {
-    std::fprintf(stderr, "highwater streams: cannot purge repartition topics: %s\n", purged.error().text.c_str());
+    instance_.warn("Cannot purge the repartition topics: " + purged.error().text);
   }
+  return purged.has_value() || !purged.error().is_transient();
 }
 
 void Worker::run_timers() {
-  if (has_elapsed(committed_at_, settings_.commit_interval_ms)) commit();
-  if (has_elapsed(checkpointed_at_, settings_.checkpoint_interval_ms)) checkpoint();
-  if (ok() && has_elapsed(lag_listed_at_, lag_interval_ms)) {
-    // Listing offsets would block while a broker is unreachable.
-    trouble_ = consumer_->trouble();
-    if (!trouble_) refresh_ends();
-    if (!trouble_ && ok() && state_ == State::running) ok(restorer_.refresh_ends());
+  const std::int64_t now = monotonic_ms();
+  if (has_uncommitted_work_) commit_timer_.arm(now);
+  if (commit_timer_.is_due(now)) commit();
+  if (checkpoint_timer_.is_due(now)) {
+    checkpoint();
+    close_unused_storage();
   }
-  if (ok() && has_elapsed(purged_at_, settings_.purge_interval_ms)) {
-    purge_repartition_topics();
-    instance_.remove_unused_state();
+  if (ok() && cleanup_timer_.is_due(now)) {
+    cleanup_timer_.reset(now);
+    const bool is_purged = purge_repartition_topics();
+    if (instance_.remove_unused_state() || !is_purged) cleanup_timer_.arm(now);
   }
-  if (has_elapsed(published_at_, min_listing_interval_ms)) {
-    refresh_positions();
-    publish();
+  // Listing offsets would block while a broker is unreachable.
+  if (ok() && is_paused_ && !obstacle_ && served_lag_requests_ != instance_.lag_requests) {
+    const std::int64_t delay = ends_listed_at_ + paused_listing_interval_ms - now;
+    if (delay > 0) {
+      run_again_in(delay);
+    } else {
+      served_lag_requests_ = instance_.lag_requests;
+      refresh_ends();
+    }
   }
+  for (const IntervalTimer* timer : {&commit_timer_, &checkpoint_timer_, &cleanup_timer_})
+    if (const std::optional<std::int64_t> due = timer->due()) run_again_in(*due - monotonic_ms());
+}
+
+void Worker::update_health() {
+  // Asking costs a call to the event loop, so a busy worker does not.
+  if (obstacle_ || delay_ != kafka::Task::at_once) {
+    std::optional<Error> trouble = consumer_->trouble();
+    if (!trouble) trouble = restorer_.trouble();
+    if (trouble || obstacle_) runner_.set_obstacle(obstacle_ = std::move(trouble));
+  }
+  const auto is_done = [](const auto& entry) { return entry.second.second->committed >= entry.second.second->end; };
+  if (state_ == State::running && (is_paused_ || std::ranges::all_of(active_inputs_, is_done))) runner_.on_success();
 }
 
 void Worker::publish() {
-  ThreadStatus status{.state = state_ == State::running && is_paused_ ? State::paused : state_,
-                      .error = trouble_,
-                      .cache_bytes = memory_.bytes()};
+  JobStatus status{.state = state_ == State::running && is_paused_ ? State::paused : state_,
+                   .cache_bytes = memory_.bytes()};
   for (const auto& [id, task] : tasks_) {
     TaskStatus entry{id.subtopology, id.partition, task.shared->role, restorer_.lag(*task.shared)};
-    for (const TaskInput& input : task.inputs.partitions)
-      entry.inputs.push_back({input.partition, input.position(), input.committed, std::max(input.end, input.fetched)});
+    for (const TaskInput& input : task.inputs.partitions) {
+      const std::int64_t end = std::max(input.end, input.fetched + consumer_->lag(input.partition).value_or(0));
+      entry.inputs.push_back({input.partition, input.position(), input.committed, end});
+    }
     status.tasks.push_back(std::move(entry));
     counters_ += std::exchange(task.shared->task->counters(), {});
   }
-  instance_.publish(thread_, std::move(status), std::exchange(counters_, {}));
+  instance_.publish(index_, std::move(status), std::exchange(counters_, {}));
 }
 
 }  // namespace highwater::streams

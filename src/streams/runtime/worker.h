@@ -1,28 +1,35 @@
-// One processing thread, from joining the group until it stops or fails. After a failure, everything that was not
+// One member of the group and its tasks, from joining until it stops or fails. After a failure, everything that was not
 // committed is discarded with this object, and a new one continues from the checkpoints and changelogs.
 //
-// A rebalance commits and suspends all tasks. Those that return to this thread keep their caches.
+// A rebalance commits and suspends all tasks. Those that return to this worker keep their caches. An idle worker runs
+// again only when a consumer wakes it, or at the deadline of work that is pending.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "streams/runtime/group_link.h"
+#include "streams/runtime/interval_timer.h"
+#include "streams/runtime/job_runner.h"
 #include "streams/runtime/restorer.h"
 #include "streams/runtime/task_inputs.h"
 #include "streams/runtime/writer.h"
 
 namespace highwater::streams {
 
-class Worker {
+class Worker final : public Job {
  public:
-  Worker(Instance& instance, std::int64_t thread);
-  ~Worker();
+  Worker(Instance& instance, JobRunner& runner, std::int64_t index);
+  ~Worker() override;
 
-  Result<void> run();
+  Result<Milliseconds> step() override;
+  Result<void> finish() override;
 
  private:
   using Role = TaskStatus::Role;
@@ -31,13 +38,14 @@ class Worker {
     TaskInputs inputs;
   };
 
-  // Keeps the first error, which ends run().
+  // Keeps the first error, which ends the worker.
   template <class T>
   bool ok(const Result<T>& result) {
     if (!result && result_) result_ = std::unexpected(result.error());
     return result_.has_value();
   }
   bool ok() const { return result_.has_value(); }
+  void run_again_in(std::int64_t ms) { delay_ = std::min(delay_, Milliseconds(std::max<std::int64_t>(ms, 0))); }
 
   // worker_tasks.cc: the life cycle of tasks
   void connect();
@@ -45,8 +53,18 @@ class Worker {
   void apply_assignment();
   bool open_assigned_tasks(const GroupLink::Tasks& assigned);
   void restore();
+  void activate_restored_tasks();
   void activate(OwnedTask& task);
   std::vector<SharedTask*> tasks_in(Role role) const;
+
+  // worker_topics.cc: positions, and topics that change
+  Result<TopicLayout> look_up_topics(const Config& admin_config);
+  Result<void> adopt_topics();
+  Result<void> check_topics();
+  Result<void> on_slow_write(Milliseconds waited);
+  Result<void> on_topic_event(const kafka::TopicEvent& event);
+  std::vector<InputFacts> describe_inputs(const OwnedTask& task) const;
+  Result<void> seek_to_starts(std::span<const InputFacts> inputs);
 
   // worker.cc: the processing loop
   void poll();
@@ -58,17 +76,22 @@ class Worker {
   void commit();
   void checkpoint();
   void limit_memory();
-  void purge_repartition_topics();
+  void close_unused_storage();
+  bool purge_repartition_topics();
   void run_timers();
+  void update_health();
   void publish();
 
   Instance& instance_;
+  JobRunner& runner_;
   const Settings& settings_;
-  std::int64_t thread_;
+  std::int64_t index_;
   Result<void> result_;
   GroupLink group_;
   Restorer restorer_;
   MemoryPool::Share memory_;
+  TopicLayout topics_;          // as of the last assignment
+  std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends after one more commit
   kafka::Partitions owned_;
   std::optional<GroupLink::Tasks> assigned_;  // until all of them are open
   std::map<TaskId, OwnedTask> tasks_;
@@ -79,14 +102,16 @@ class Worker {
   State state_ = State::rebalancing;
   bool is_paused_ = false;
   bool has_uncommitted_work_ = false;
-  Milliseconds poll_limit_{0};
-  std::int64_t committed_at_ = monotonic_ms();
-  std::int64_t checkpointed_at_ = committed_at_;
-  std::int64_t purged_at_ = committed_at_;
+  bool has_uncommitted_input_ = false;  // implies has_uncommitted_work_
+  Milliseconds delay_{0};               // until the next round
+  IntervalTimer commit_timer_;
+  IntervalTimer checkpoint_timer_;  // also armed while a database is open
+  IntervalTimer cleanup_timer_;
+  std::int64_t active_at_ = 0;  // when input or changelog records last came
+  std::int64_t topics_checked_at_ = 0;
   std::int64_t ends_listed_at_ = 0;
-  std::int64_t lag_listed_at_ = 0;
-  std::int64_t published_at_ = 0;
-  std::optional<Error> trouble_;
+  std::uint64_t served_lag_requests_ = 0;
+  std::optional<Error> obstacle_;  // as the runner knows it
   std::unique_ptr<kafka::Consumer> consumer_;
   std::unique_ptr<Writer> writer_;
 };

@@ -1,17 +1,31 @@
 // How a worker joins the group, and opens, restores, suspends and closes its tasks.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
+
 #include "streams/runtime/worker.h"
 
 namespace highwater::streams {
+namespace {
 
-Worker::Worker(Instance& instance, std::int64_t thread)
+constexpr std::int64_t handover_check_ms = 10;  // while another worker of this instance still has a task
+constexpr std::int64_t min_housekeeping_interval_ms = 10;
+
+}  // namespace
+
+Worker::Worker(Instance& instance, JobRunner& runner, std::int64_t index)
     : instance_(instance),
+      runner_(runner),
       settings_(instance.settings),
-      thread_(thread),
-      group_(instance, thread),
-      restorer_(instance),
-      memory_(*instance.options.memory) {}
+      index_(index),
+      group_(instance, index, runner.waker()),
+      restorer_(instance, runner.waker()),
+      memory_(*instance.options.memory, runner.waker()),
+      topics_(instance.layout),
+      commit_timer_(settings_.commit_interval_ms, monotonic_ms()),
+      checkpoint_timer_(std::max(settings_.checkpoint_interval_ms, min_housekeeping_interval_ms), monotonic_ms()),
+      cleanup_timer_(std::max(settings_.purge_interval_ms, min_housekeeping_interval_ms), monotonic_ms()) {}
 
 Worker::~Worker() {
   result_ = failure(Error::Kind::closed, "");  // leaving the group must not commit
@@ -22,19 +36,24 @@ Worker::~Worker() {
 }
 
 void Worker::connect() {
+  // While a topic is missing, the attempts must not rebalance the group.
+  if (runner_.is_recovering() && !ok(adopt_topics())) return;
   Config producer_config = settings_.producer;
   if (settings_.is_exactly_once)
     producer_config["transactional.id"] =
-        fmt::format("{}-{}-{}", settings_.application_id, instance_.directory->process_id(), thread_);
-  Result<kafka::Producer> producer = kafka::Producer::open(producer_config);
+        fmt::format("{}-{}-{}", settings_.application_id, instance_.directory->process_id(), index_);
+  Result<kafka::Producer> producer = kafka::Producer::open(producer_config, instance_.runtime);
   if (!ok(producer) || (settings_.is_exactly_once && !ok(producer->init_transactions()))) return;
   Config consumer_config = settings_.consumer;
-  if (consumer_config.contains("group.instance.id"))
-    consumer_config["group.instance.id"] += fmt::format("-{}", thread_);
-  Result<kafka::Consumer> consumer = kafka::Consumer::open_with_assignors(consumer_config, {group_.assignor()});
+  if (consumer_config.contains("group.instance.id")) consumer_config["group.instance.id"] += fmt::format("-{}", index_);
+  Result<kafka::Consumer> consumer =
+      kafka::Consumer::open_with_assignors(consumer_config, {group_.assignor()}, instance_.runtime);
   if (!ok(consumer)) return;
   consumer_ = std::make_unique<kafka::Consumer>(std::move(*consumer));
-  writer_ = std::make_unique<Writer>(instance_, std::move(*producer), *consumer_);
+  writer_ = std::make_unique<Writer>(instance_, std::move(*producer), *consumer_,
+                                     [this](Milliseconds waited) { return on_slow_write(waited); });
+  consumer_->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
+  consumer_->on_ready(runner_.waker());
 
   std::vector<std::string> topics;
   for (const auto& [index, part] : instance_.plan.subtopologies)
@@ -43,11 +62,10 @@ void Worker::connect() {
   const auto assigned = [this](const kafka::Partitions& partitions) {
     owned_ = partitions;
     ok(consumer_->pause(partitions));
-    consumer_->wakeup();
   };
   const auto lost = [this](const kafka::Partitions&) {
     ok<void>(failure(Error::Kind::fenced,
-                     "The group has removed this thread: see session.timeout.ms and max.poll.interval.ms"));
+                     "The group has removed this worker: see session.timeout.ms and max.poll.interval.ms"));
   };
   ok(consumer_->subscribe(topics, {assigned, [this](const kafka::Partitions&) { suspend(); }, lost}));
 }
@@ -83,17 +101,22 @@ bool Worker::open_assigned_tasks(const GroupLink::Tasks& assigned) {
   });
   for (const auto& [id, affinity] : assigned) {
     if (tasks_.contains(id) || !ok()) continue;
-    const Result<std::shared_ptr<SharedTask>> opened = instance_.open_task(id, *writer_);
+    const Result<std::shared_ptr<SharedTask>> opened = instance_.open_task(id, topics_, *writer_);
     if (ok(opened) && *opened) tasks_[id].shared = *opened;
   }
   return ok() && tasks_.size() == assigned.size();
 }
 
 void Worker::apply_assignment() {
-  if (const auto received = group_.take(owned_); received && ok(*received)) assigned_ = **received;
+  if (const auto received = group_.take(owned_)) {
+    // A change of the sources rebalances the group. Looking them up first gives the more precise error.
+    if (!ok(adopt_topics()) || !ok(*received)) return;
+    assigned_ = **received;
+  }
   if (!assigned_) return;
   const GroupLink::Tasks assigned = *assigned_;
-  if (!open_assigned_tasks(assigned)) return;
+  if (!open_assigned_tasks(assigned)) return run_again_in(handover_check_ms);
+  cleanup_timer_.arm(monotonic_ms());
   assigned_.reset();
   // This waits for the previous owner's last transaction, so the changelog ends that are listed next include it.
   const Result<kafka::Offsets> committed = owned_.empty() ? kafka::Offsets() : consumer_->committed(owned_);
@@ -106,17 +129,37 @@ void Worker::apply_assignment() {
 }
 
 void Worker::restore() {
-  const bool only_restores = state_ == State::restoring && active_inputs_.empty();
-  const Result<bool> has_records = restorer_.poll(Milliseconds(only_restores ? 10 : 0));
+  activate_restored_tasks();
+  if (!ok()) return;
+  const Result<bool> has_records = restorer_.poll();
   if (!ok(has_records)) return;
-  if (*has_records || only_restores) poll_limit_ = {};
+  if (*has_records) {
+    active_at_ = monotonic_ms();
+    checkpoint_timer_.arm(active_at_);
+    runner_.on_success();
+    run_again_in(0);
+  }
+  activate_restored_tasks();
+}
+
+void Worker::activate_restored_tasks() {
   if (state_ != State::restoring) return;
-  poll_limit_ = std::min(poll_limit_, Milliseconds(2));
-  const std::size_t inputs_before = active_inputs_.size();
+  std::vector<OwnedTask*> restored;
   for (auto& [id, task] : tasks_)
-    if (task.shared->role == Role::restoring && restorer_.lag(*task.shared) == 0) activate(task);
-  if (active_inputs_.size() != inputs_before) refresh_ends();
-  if (tasks_in(Role::restoring).empty()) state_ = State::running;
+    if (task.shared->role == Role::restoring && restorer_.lag(*task.shared) == 0) restored.push_back(&task);
+  const bool is_complete = restored.size() == tasks_in(Role::restoring).size();
+  // Only the changelogs tell whether a missing offset was lost.
+  if (!is_complete && (restored.empty() || committed_at_start_.size() < owned_.size())) return;
+  std::vector<InputFacts> inputs;
+  for (OwnedTask* task : restored) std::ranges::move(describe_inputs(*task), std::back_inserter(inputs));
+  if (!ok(seek_to_starts(inputs))) return;
+  for (OwnedTask* task : restored) activate(*task);
+  // The start positions become durable before any record is read.
+  commit();
+  if (ok()) ok(instance_.history->save());
+  refresh_ends();
+  if (is_complete && ok()) state_ = State::running;
+  run_again_in(0);
 }
 
 void Worker::activate(OwnedTask& task) {
@@ -124,19 +167,15 @@ void Worker::activate(OwnedTask& task) {
   Task& operators = *task.shared->task;
   const std::vector<std::size_t>& topics = operators.subtopology().inputs;
   for (std::size_t index = 0; index < topics.size(); ++index) {
-    const kafka::Partition partition{instance_.layout.topics[topics[index]].name, operators.options().partition};
+    const ClusterTopic& topic = topics_.topics[topics[index]];
+    const kafka::Partition partition{topic.name, operators.options().partition};
     if (!owned_.contains(partition)) continue;
     TaskInput& input = task.inputs.partitions.emplace_back();
     input.partition = partition;
+    input.topic_id = topic.id;
     input.index = index;
-    if (committed_at_start_.contains(partition)) {
-      input.committed = committed_at_start_.at(partition);
-    } else if (instance_.plan.graph.topics[topics[index]].is_internal) {
-      ok(consumer_->seek(partition, kafka::earliest));  // whatever auto.offset.reset says
-    } else if (instance_.options.start_offsets.contains(partition)) {
-      ok(consumer_->seek(partition, instance_.options.start_offsets.at(partition)));
-    }
-    ok(consumer_->resume({partition}));
+    input.is_paused = true;
+    if (committed_at_start_.contains(partition)) input.committed = committed_at_start_.at(partition);
     active_inputs_[partition] = {&task, &input};
   }
   const std::lock_guard lock(task.shared->mutex);

@@ -1,13 +1,29 @@
 #include "streams/runtime/writer.h"
 
 #include "client/producer/partitioner.h"
+#include "foundation/base/try.h"
 #include "protocol/api/error_code.h"
 
 namespace highwater::streams {
+namespace {
 
-Writer::Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& consumer)
+constexpr std::string_view inputs_header = "inputs";
+
+std::string encode_inputs(const Task& task, const TopicLayout& layout, const Positions& positions) {
+  Positions own;
+  for (const std::size_t input : task.subtopology().inputs)
+    if (const auto found = positions.find({layout.topics[input].name, task.options().partition});
+        found != positions.end())
+      own.insert(*found);
+  return encode_positions(own);
+}
+
+}  // namespace
+
+Writer::Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& consumer, CheckTopics check_topics)
     : instance_(instance),
       consumer_(consumer),
+      check_topics_(std::move(check_topics)),
       global_(instance.find_task({global_subtopology, 0})),
       producer_(std::move(producer)) {}
 
@@ -71,7 +87,12 @@ Result<bool> Writer::read_global(std::size_t store, std::string_view key, std::s
 }
 
 Result<void> Writer::flush() {
-  if (!has_failed_) record_result(producer_.flush());
+  constexpr Milliseconds slice(1'000);
+  for (Milliseconds waited = slice; !has_failed_; waited += slice) {
+    const Result<void> flushed = producer_.flush(slice);
+    if (flushed) break;
+    record_result(flushed.error().kind == Error::Kind::timed_out ? check_topics_(waited) : flushed);
+  }
   return check();
 }
 
@@ -81,56 +102,76 @@ Result<void> Writer::log_changes(std::span<SharedTask* const> tasks, Stores stor
   for (SharedTask* shared : tasks) {
     const std::lock_guard lock(shared->mutex);
     Task& task = *shared->task;
-    for (const std::size_t store : task.subtopology().stores)
-      if (stores == Stores::all || !task.store(store).definition().is_queryable)
-        task.store(store).log_changes([&](std::string_view key, NullableBytes value) {
-          record_result(
-              produce({instance_.layout.changelogs[store].name, key, value, {}, task.options().partition, now}));
-        });
+    for (const std::size_t store : task.subtopology().stores) {
+      if (stores == Stores::internal && task.store(store).definition().is_queryable) continue;
+      std::int64_t& logged = logged_[&task.store(store)];
+      task.store(store).log_changes([&](std::string_view key, NullableBytes value) {
+        record_result(
+            produce({instance_.layout.changelogs[store].name, key, value, {}, task.options().partition, now}));
+        ++logged;
+      });
+    }
     record_result(shared->check());
   }
   return check();
 }
 
-void Writer::log_progress(std::span<SharedTask* const> tasks) {
+void Writer::log_progress(std::span<SharedTask* const> tasks, const Positions& positions) {
   for (SharedTask* shared : tasks) {
     const std::lock_guard lock(shared->mutex);
     Task& task = *shared->task;
+    const std::string inputs = encode_inputs(task, instance_.layout, positions);
+    const Header header{inputs_header, inputs};
     for (const std::size_t index : task.subtopology().stores) {
       const auto note_end = [this, store = &task.store(index)](const Result<kafka::Delivered>& delivered) {
         if (!delivered) return (void)record_result(std::unexpected(delivered.error()));
         const std::lock_guard guard(mutex_);
         changelog_ends_[store] = delivered->offset + 1;
       };
-      task.store(index).log_progress([&](std::string_view key, NullableBytes value) {
-        if (begin())
-          record_result(producer_.send(
-              {instance_.layout.changelogs[index].name, key, value, {}, task.options().partition}, note_end));
-      });
+      const auto write = [&](std::string_view key, NullableBytes value) {
+        const kafka::Record record{
+            instance_.layout.changelogs[index].name, key, value, {&header, 1}, task.options().partition};
+        if (begin()) record_result(producer_.send(record, note_end));
+      };
+      task.store(index).log_progress(write, inputs);
     }
   }
 }
 
-Result<void> Writer::commit(std::span<SharedTask* const> tasks, const kafka::Offsets& offsets) {
+Result<void> Writer::advance_changelogs() {
+  std::unique_lock lock(mutex_);
+  const std::map<Store*, std::int64_t> ends = std::exchange(changelog_ends_, {});
+  lock.unlock();
+  bool is_any_short = false;
+  for (const auto& [store, end] : ends) {
+    is_any_short = is_any_short || end <= store->offset() + logged_[store];
+    store->set_offset(std::max(end, store->offset()));
+  }
+  logged_.clear();
+  return is_any_short ? check_topics_(Milliseconds(0)) : Result<void>();
+}
+
+Result<void> Writer::commit(std::span<SharedTask* const> tasks, const kafka::Offsets& offsets,
+                            const Positions& positions) {
   for (SharedTask* shared : tasks) {
     const std::lock_guard lock(shared->mutex);
     shared->task->flush();
     record_result(shared->check());
   }
   if (instance_.settings.is_exactly_once) {
-    if (log_changes(tasks, Stores::all)) log_progress(tasks);
-    // The offsets also fence a thread that has lost its tasks.
-    if (begin() && record_result(producer_.send_offsets(offsets, consumer_.membership())) && flush())
+    if (log_changes(tasks, Stores::all)) log_progress(tasks, positions);
+    // The offsets also fence a worker that has lost its tasks.
+    if (begin() && (offsets.empty() || record_result(producer_.send_offsets(offsets, consumer_.membership()))) &&
+        flush())
       in_transaction_ = !record_result(producer_.commit_transaction());
   } else if (flush() && log_changes(tasks, Stores::internal) && flush() && log_changes(tasks, Stores::all) && flush() &&
-             record_result(consumer_.commit(offsets))) {
+             (offsets.empty() || record_result(consumer_.commit(offsets)))) {
     // In this order, restored state never implies a result that was not written, every restored window is listed as
     // open, and the restored stream time never makes a repeated record late.
-    log_progress(tasks);
+    log_progress(tasks, positions);
   }
-  if (const Result<void> flushed = flush(); !flushed) return flushed;
-  const std::lock_guard lock(mutex_);
-  for (const auto& [store, end] : std::exchange(changelog_ends_, {})) store->set_offset(std::max(end, store->offset()));
+  HW_TRY(flush());
+  HW_TRY(advance_changelogs());
   ++instance_.commits;
   return {};
 }

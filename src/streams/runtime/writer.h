@@ -1,7 +1,8 @@
-// One thread's producer: the results and changelogs of its tasks, and the commit that makes them final.
+// One worker's producer: the results and changelogs of its tasks, and the commit that makes them final.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -17,14 +18,19 @@ namespace highwater::streams {
 
 class Writer final : public TaskHost {
  public:
-  Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& consumer);
+  // Called each second while a flush waits, and with 0 if a changelog has fewer records than were written to it. An
+  // error ends the commit.
+  using CheckTopics = std::function<Result<void>(Milliseconds waited)>;
+
+  Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& consumer, CheckTopics check_topics);
   ~Writer();
 
   Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) override;
   Result<bool> read_global(std::size_t store, std::string_view key, std::string& value) override;
   std::int64_t wall_clock() override { return wall_clock_ms(); }
 
-  Result<void> commit(std::span<SharedTask* const> tasks, const kafka::Offsets& offsets);
+  // `offsets` go to the group, and each task's part of `positions` to its changelogs.
+  Result<void> commit(std::span<SharedTask* const> tasks, const kafka::Offsets& offsets, const Positions& positions);
   // The first failure of the producer. After one, nothing is committed.
   Result<void> check();
 
@@ -35,13 +41,16 @@ class Writer final : public TaskHost {
   bool begin();
   Result<void> produce(const kafka::Record& record);
   Result<void> log_changes(std::span<SharedTask* const> tasks, Stores stores);
-  void log_progress(std::span<SharedTask* const> tasks);
+  void log_progress(std::span<SharedTask* const> tasks, const Positions& positions);
+  Result<void> advance_changelogs();
   Result<void> flush();
 
   Instance& instance_;
   kafka::Consumer& consumer_;
+  CheckTopics check_topics_;
   std::shared_ptr<SharedTask> global_;
   std::map<std::size_t, std::int32_t> partition_counts_;  // of topics with windowed keys
+  std::map<Store*, std::int64_t> logged_;                 // changes in the current commit
   bool in_transaction_ = false;
   std::atomic<bool> has_failed_ = false;
   std::mutex mutex_;  // guards the next two, which delivery callbacks write

@@ -102,8 +102,12 @@ class Store {
 
   void log_changes(const ChangelogWriter& write);
   // Writes the record that ends a commit, if anything has changed.
-  void log_progress(const ChangelogWriter& write);
-  void restore(NullableBytes key, NullableBytes value);
+  void log_progress(const ChangelogWriter& write, std::string_view inputs = {});
+  // `inputs` counts only for the record that ends a commit.
+  void restore(NullableBytes key, NullableBytes value, std::string_view inputs = {});
+  // The encoded positions of the task's inputs at the last commit. Nothing before the first commit; empty after one of
+  // an earlier release.
+  const std::optional<std::string>& inputs() const { return inputs_; }
   // The next changelog offset to restore.
   std::int64_t offset() const { return offset_; }
   void set_offset(std::int64_t offset) { offset_ = offset; }
@@ -141,6 +145,7 @@ class Store {
   std::vector<std::pair<Row*, Cell*>> cached_page(const Cursor& cursor);
   const std::string& storage_key(std::string_view key, Slot slot);
   void load_progress();
+  void load_inputs();
   void append_progress(std::string& out) const;
   bool read_progress(FieldReader& reader);
   void fail(const Error& error);
@@ -167,6 +172,7 @@ class Store {
   std::int64_t sequence_ = 0;
   std::int64_t offset_ = 0;
   std::int64_t saved_offset_ = 0;
+  std::optional<std::string> inputs_;
   std::uint64_t uses_ = 0;
   std::size_t cached_bytes_ = 0;
   std::string key_buffer_;

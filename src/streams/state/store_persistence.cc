@@ -8,6 +8,9 @@ namespace {
 
 constexpr char entry_tag = 'e';
 constexpr std::string_view progress_key = "p";
+constexpr std::string_view inputs_key = "i";
+// Replaying this much of a changelog costs less than creating a database for an empty store.
+constexpr std::int64_t short_changelog = 1'000;
 
 }  // namespace
 
@@ -51,6 +54,15 @@ void Store::load_progress() {
   offset_ = saved_offset_ = reader.number();
   if (!read_progress(reader)) fail({.kind = Error::Kind::damaged, .text = "its checkpoint has an unknown format"});
   newest_uncached_ = newest_;
+  load_inputs();
+}
+
+// An earlier release leaves the entry as it is, so it counts only at its own offset.
+void Store::load_inputs() {
+  const Result<bool> found = storage_->get(prefix_ + std::string(inputs_key), value_buffer_);
+  if (!found) return fail(found.error());
+  FieldReader reader(value_buffer_);
+  inputs_ = *found && reader.number() == offset_ ? std::optional<std::string>(reader.field()) : std::string();
 }
 
 void Store::log_changes(const ChangelogWriter& write) {
@@ -74,16 +86,22 @@ void Store::log_changes(const ChangelogWriter& write) {
   changed_rows_.clear();
 }
 
-void Store::log_progress(const ChangelogWriter& write) {
-  if (!std::exchange(has_logged_changes_, false) && logged_stream_time_ == stream_time_) return;
+void Store::log_progress(const ChangelogWriter& write, std::string_view inputs) {
+  if (!std::exchange(has_logged_changes_, false) && logged_stream_time_ == stream_time_ &&
+      inputs_.value_or("") == inputs)
+    return;
+  inputs_ = inputs;
   logged_stream_time_ = stream_time_;
   value_buffer_.clear();
   append_progress(value_buffer_);
   write(progress_key, value_buffer_);
 }
 
-void Store::restore(NullableBytes key, NullableBytes value) {
-  if (FieldReader reader(value.value_or("")); key == progress_key && read_progress(reader)) return;
+void Store::restore(NullableBytes key, NullableBytes value, std::string_view inputs) {
+  if (FieldReader reader(value.value_or("")); key == progress_key && read_progress(reader)) {
+    inputs_ = inputs;
+    return;
+  }
   const std::size_t overhead = 1 + (definition_.has_slots ? slot_bytes : 0);
   if (!key || key->size() < overhead || key->front() != entry_tag || (value && value->size() < 8))
     return fail({.text = "its changelog has a record of another program or version; use a new application.id"});
@@ -101,7 +119,9 @@ void Store::save() {
   for (const auto& [key, row] : rows_)
     if (std::ranges::any_of(row->cells, [](const Cell& cell) { return cell.is_unsaved; }))
       unsaved.emplace_back(key, row.get());
-  if (unsaved.empty() && offset_ == saved_offset_) return;
+  if (unsaved.empty() &&
+      (offset_ == saved_offset_ || (saved_offset_ == 0 && rows_.empty() && newest_ < 0 && offset_ < short_changelog)))
+    return;
   std::ranges::sort(unsaved);  // RocksDB inserts sorted keys faster
   for (const auto& [key, row] : unsaved) {
     for (Cell& cell : row->cells) {
@@ -118,6 +138,10 @@ void Store::save() {
   append_int64(value_buffer_, offset_);
   append_progress(value_buffer_);
   storage_->stage(prefix_ + std::string(progress_key), value_buffer_);
+  value_buffer_.clear();
+  append_int64(value_buffer_, offset_);
+  append_field(value_buffer_, inputs_);
+  storage_->stage(prefix_ + std::string(inputs_key), value_buffer_);
   if (const Result<void> written = storage_->write(); !written) return fail(written.error());
   saved_offset_ = offset_;
   if (definition_.retention) storage_->expire(prefix_ + entry_tag, horizon() - 1);

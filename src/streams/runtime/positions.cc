@@ -1,0 +1,114 @@
+#include "streams/runtime/positions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/try.h"
+#include "protocol/api/error_code.h"
+
+namespace highwater::streams {
+namespace {
+
+constexpr std::int16_t lost_state_code = api::wire_code(api::ErrorCode::inconsistent_topic_id);
+constexpr std::int16_t moved_keys_code = api::wire_code(api::ErrorCode::invalid_partitions);
+
+std::string name_of(const kafka::Partition& partition) {
+  return fmt::format("{}-{}", partition.topic, partition.index);
+}
+
+bool is_replaced(const InputFacts& input, const std::optional<kafka::Position>& position) {
+  return position && !position->topic_id.empty() && position->topic_id != input.topic_id;
+}
+
+bool has_lost_offset(const InputFacts& input) {
+  return !input.committed && input.remembered && !is_replaced(input, input.remembered);
+}
+
+Result<InputStart> start_after_replacement(const InputFacts& input, std::int64_t old_offset) {
+  if (input.is_internal)
+    return lost_state(
+        fmt::format("Repartition topic '{}' was recreated, so its records from offset {} of partition {} "
+                    "are lost. To continue without them, set the group's offsets for it",
+                    input.partition.topic, old_offset, input.partition.index));
+  return InputStart{
+      kafka::earliest,
+      fmt::format("Topic '{}' was recreated: {} is read from its start. The old one was read up to offset {}",
+                  input.partition.topic, name_of(input.partition), old_offset)};
+}
+
+Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_offsets) {
+  const bool was_replaced = is_replaced(input, input.remembered);
+  const std::int64_t remembered = input.remembered.value_or(kafka::Position()).offset;
+  // Group offsets have no topic id, and a commit can arrive after the brokers have dropped those of the old topic.
+  const bool is_stale = was_replaced && input.committed == remembered && remembered > 0;
+  if (input.committed && !is_stale) return InputStart{input.committed};
+  if (was_replaced) return start_after_replacement(input, remembered);
+  if (input.remembered)
+    return InputStart{remembered,
+                      fmt::format("The group has lost its offset for {}. It continues at offset {}, {}",
+                                  name_of(input.partition), remembered,
+                                  input.is_stateful ? "where the state ends"
+                                                    : "the last that this instance has saved; records after "
+                                                      "it may be processed again")};
+  if (input.has_state_without_positions || (has_group_lost_offsets && !input.is_stateful && !input.is_new))
+    return lost_state(
+        fmt::format("The group has lost its offset for {}, so records would be processed twice or not at "
+                    "all. Set the group's offsets",
+                    name_of(input.partition)));
+  if (input.is_internal) return InputStart{kafka::earliest};
+  if (!input.configured) return input.is_new ? InputStart{kafka::earliest} : InputStart();
+  if (is_replaced(input, input.configured)) return start_after_replacement(input, input.configured->offset);
+  // A configured offset without an id was meant for the topic that existed then.
+  return InputStart{input.is_new && input.configured->topic_id.empty() ? kafka::earliest : input.configured->offset};
+}
+
+}  // namespace
+
+std::string encode_positions(const Positions& positions) {
+  std::string bytes;
+  for (const auto& [partition, position] : positions) {
+    append_field(bytes, partition.topic);
+    append_int64(bytes, partition.index);
+    append_field(bytes, position.topic_id);
+    append_int64(bytes, position.offset);
+  }
+  append_field(bytes, std::nullopt);
+  return bytes;
+}
+
+std::optional<Positions> decode_positions(std::string_view bytes) {
+  Positions positions;
+  FieldReader reader(bytes);
+  while (const NullableBytes topic = reader.field()) {
+    kafka::Position& position = positions[{std::string(*topic), static_cast<std::int32_t>(reader.number())}];
+    position.topic_id = reader.field().value_or("");
+    position.offset = reader.number();
+    if (position.offset < 0) return std::nullopt;
+  }
+  return reader.is_complete() ? std::optional(std::move(positions)) : std::nullopt;
+}
+
+std::unexpected<Error> lost_state(std::string text) {
+  return std::unexpected(Error{Error::Kind::config, lost_state_code, std::move(text)});
+}
+
+std::unexpected<Error> moved_keys(std::string text) {
+  return std::unexpected(Error{Error::Kind::config, moved_keys_code, std::move(text)});
+}
+
+bool needs_repair(const Error& error) {
+  return error.kind == Error::Kind::config && (error.code == lost_state_code || error.code == moved_keys_code);
+}
+
+Result<std::map<kafka::Partition, InputStart>> choose_starts(std::span<const InputFacts> inputs) {
+  const bool has_group_lost_offsets = std::ranges::any_of(inputs, has_lost_offset);
+  std::map<kafka::Partition, InputStart> starts;
+  for (const InputFacts& input : inputs) {
+    HW_ASSIGN(starts[input.partition], choose_start(input, has_group_lost_offsets));
+  }
+  return starts;
+}
+
+}  // namespace highwater::streams

@@ -1,0 +1,134 @@
+// Where a worker starts to read, and what it does when a topic changes (docs/streams.md). A replaced source or sink
+// ends the worker, so the next one meets the change as it would after a stop of the application.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "streams/runtime/worker.h"
+
+namespace highwater::streams {
+namespace {
+
+constexpr Milliseconds slow_write(10'000);
+
+std::optional<kafka::Position> find_position(const Positions& positions, const kafka::Partition& partition) {
+  const auto found = positions.find(partition);
+  return found == positions.end() ? std::nullopt : std::optional(found->second);
+}
+
+}  // namespace
+
+Result<TopicLayout> Worker::look_up_topics(const Config& admin_config) {
+  HW_ASSIGN(kafka::Admin admin, kafka::Admin::open(admin_config, instance_.runtime));
+  Result<TopicLayout> now = topics_.refreshed(admin, instance_.plan, settings_);
+  topics_checked_at_ = monotonic_ms();
+  if (!now && needs_repair(now.error())) {
+    instance_.history->note_loss();
+    if (const Result<void> saved = instance_.history->save(); !saved) instance_.warn(saved.error().text);
+  }
+  return now;
+}
+
+Result<void> Worker::adopt_topics() {
+  HW_ASSIGN(topics_, look_up_topics(settings_.admin));
+  for (const std::string& warning : instance_.history->note_topics(instance_.plan, topics_)) instance_.warn(warning);
+  return {};
+}
+
+// The consumer reports changes of sources, and the other clients report outages.
+Result<void> Worker::check_topics() {
+  const Result<TopicLayout> now = look_up_topics(settings_.impatient_admin);
+  if (!now && (is_missing_topic(now.error()) || needs_repair(now.error()))) return std::unexpected(now.error());
+  for (std::size_t i = 0; now && i < now->topics.size(); ++i) {
+    ClusterTopic& known = topics_.topics[i];
+    if (known == now->topics[i] || is_source(instance_.plan, i)) continue;
+    if (!known.id.empty()) return failure(Error::Kind::closed, fmt::format("Sink topic '{}' has changed", known.name));
+    known = now->topics[i];
+    (void)instance_.history->note_topics(instance_.plan, topics_);
+  }
+  return {};
+}
+
+Result<void> Worker::on_slow_write(Milliseconds waited) {
+  if (waited >= slow_write && !obstacle_)
+    runner_.set_obstacle(
+        obstacle_ = Error{.kind = Error::Kind::timed_out, .text = "The brokers do not acknowledge its writes"});
+  return check_topics();
+}
+
+Result<void> Worker::on_topic_event(const kafka::TopicEvent& event) {
+  using Kind = kafka::TopicEvent::Kind;
+  const std::string& topic = event.partition.topic;
+  const bool is_internal = std::ranges::count(topics_.internal_topics(instance_.plan), topic, &ClusterTopic::name) > 0;
+  if (event.kind == Kind::deleted || event.kind == Kind::recreated) {
+    if (!is_internal) replaced_topic_ = topic;
+    return failure(Error::Kind::closed, event.text);
+  }
+  const auto input = active_inputs_.find(event.partition);
+  if (input == active_inputs_.end() || (event.kind != Kind::records_removed && event.kind != Kind::log_truncated))
+    return {};
+  // Neither end of the partition is right after a truncation: one repeats records, and the other may skip new ones.
+  if (is_internal || event.kind == Kind::log_truncated)
+    return lost_state(event.text + ". To continue, set the group's offset for this partition");
+  instance_.warn(event.text);
+  return {};
+}
+
+std::vector<InputFacts> Worker::describe_inputs(const OwnedTask& task) const {
+  Task& operators = *task.shared->task;
+  const std::vector<Store*> stores = task.shared->stores();
+  const auto logged = std::ranges::find_if(stores, [](const Store* store) { return store->inputs().has_value(); });
+  const std::optional<Positions> in_state =
+      logged == stores.end() ? Positions() : decode_positions((*logged)->inputs().value_or(""));
+  std::vector<InputFacts> inputs;
+  for (const std::size_t index : operators.subtopology().inputs) {
+    const ClusterTopic& topic = topics_.topics[index];
+    const kafka::Partition partition{topic.name, operators.options().partition};
+    if (!owned_.contains(partition)) continue;
+    InputFacts& input = inputs.emplace_back(
+        InputFacts{.partition = partition,
+                   .topic_id = topic.id,
+                   .is_internal = instance_.plan.graph.topics[index].is_internal,
+                   .is_new = instance_.history->is_new(partition, topic.id),
+                   .is_stateful = !stores.empty(),
+                   .remembered = stores.empty() ? instance_.history->position(partition)
+                                                : find_position(in_state.value_or(Positions()), partition),
+                   .configured = find_position(instance_.options.start_positions, partition)});
+    if (committed_at_start_.contains(partition)) input.committed = committed_at_start_.at(partition);
+  }
+  const bool has_offsets =
+      std::ranges::any_of(inputs, [](const InputFacts& input) { return input.committed.has_value(); });
+  for (InputFacts& input : inputs) input.has_state_without_positions = !in_state && !has_offsets;
+  if (std::ranges::none_of(inputs, [](const InputFacts& input) { return input.committed > 0; })) return inputs;
+  for (const Store* store : stores)
+    if (store->offset() == 0)
+      instance_.warn(
+          fmt::format("Partition {} of store '{}' starts empty after the group's offsets. If its changelog was "
+                      "deleted, earlier records are missing from it",
+                      operators.options().partition, store->definition().name));
+  return inputs;
+}
+
+Result<void> Worker::seek_to_starts(std::span<const InputFacts> inputs) {
+  HW_ASSIGN(auto starts, choose_starts(inputs));
+  const std::string& reset = settings_.consumer.at("auto.offset.reset");
+  std::map<std::int64_t, kafka::Partitions> at_ends;
+  for (auto& [partition, start] : starts) {
+    if (!start.offset && (reset == "earliest" || reset == "latest"))
+      start.offset = reset == "latest" ? kafka::latest : kafka::earliest;
+    if (start.offset && *start.offset < 0) at_ends[*start.offset].insert(partition);
+  }
+  for (const auto& [end, partitions] : at_ends) {
+    HW_ASSIGN(const kafka::Offsets offsets, consumer_->offsets_for(partitions, end));
+    for (const auto& [partition, offset] : offsets) starts.at(partition).offset = offset;
+  }
+  for (const InputFacts& input : inputs) {
+    const InputStart& start = starts.at(input.partition);
+    if (start.offset) HW_TRY(consumer_->seek_to(input.partition, {input.topic_id, *start.offset}));
+    if (!start.warning.empty()) instance_.warn(start.warning);
+  }
+  return {};
+}
+
+}  // namespace highwater::streams
