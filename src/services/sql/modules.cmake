@@ -11,7 +11,7 @@ highwater_room(services/sql/expression DEPS services/sql/functions)
 
 highwater_room(services/sql/pull DEPS services/sql/plan streams/operators)
 highwater_room(services/sql/runtime
-  DEPS services/sql/engine services/sql/pull services/frame services/topic_log streams/driver streams/runtime)
+  DEPS services/sql/engine services/sql/pull services/frame services/topic_log streams/driver streams/runtime machines/supervisor)
 highwater_room(services/sql/server DEPS services/sql/runtime services/registry_access)
 target_compile_definitions(services_sql_server PRIVATE HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_verb(service sql-server services/sql/server)

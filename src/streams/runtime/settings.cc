@@ -91,7 +91,6 @@ Result<void> complete_client_settings(Settings& settings) {
                             {"allow.auto.create.topics", "false"},
                             {"client.id", settings.application_id},
                             {"max.poll.records", "1000"},
-                            {"fetch.max.wait.ms", "100"},
                             {"fetch.max.bytes", "4194304"},
                             {"session.timeout.ms", "10000"},
                             {"heartbeat.interval.ms", "1000"}});

@@ -68,9 +68,13 @@ Result<void> Worker::on_topic_event(const kafka::TopicEvent& event) {
   const auto input = active_inputs_.find(event.partition);
   if (input == active_inputs_.end() || (event.kind != Kind::records_removed && event.kind != Kind::log_truncated))
     return {};
-  // Neither end of the partition is right after a truncation: one repeats records, and the other may skip new ones.
-  if (is_internal || event.kind == Kind::log_truncated)
-    return lost_state(event.text + ". To continue, set the group's offset for this partition");
+  bool can_continue = !is_internal;
+  if (can_continue && event.kind == Kind::log_truncated) {
+    // It continues where the logs diverge, if that is known. From the start, it would process everything again.
+    HW_ASSIGN(kafka::Offsets starts, consumer_->offsets_for({event.partition}, kafka::earliest));
+    can_continue = event.next && event.next->offset > starts[event.partition];
+  }
+  if (!can_continue) return lost_state(event.text + ". To continue, set the group's offset for this partition");
   instance_.warn(event.text);
   return {};
 }

@@ -101,8 +101,7 @@ SqlResult<kafka::Consumer> Clients::open_consumer() const {
               {"auto.offset.reset", "earliest"},
               {"allow.auto.create.topics", "false"},
               {"fetch.max.bytes", "2097152"},
-              {"max.poll.records", "5000"},
-              {"fetch.max.wait.ms", "100"}});
+              {"max.poll.records", "5000"}});
   auto consumer = kafka::Consumer::open(own, runtime_);
   if (!consumer) return cluster_error("Cannot create a consumer", consumer.error());
   return std::move(*consumer);

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <set>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace highwater::sql {
@@ -13,29 +14,33 @@ PersistentQueries::PersistentQueries(const ServerSettings& settings, const Comma
       commands_(commands),
       processing_log_(processing_log),
       log_(std::move(log)),
-      memory_(streams::create_memory_pool(settings.cache_bytes, settings.block_cache_bytes)) {}
+      memory_(streams::create_memory_pool(settings.cache_bytes, settings.block_cache_bytes)),
+      starter_(settings.runtime.create_task([this] { return activate(); })) {}
 
-void PersistentQueries::start() {
-  starter_ = Thread([this] {
-    while (!commands_.replayed())
-      if (stopped_.wait(kafka::Milliseconds(20))) return;
-    if (commands_.healthy()) delete_unused_directories(*commands_.state());
-    {
-      const std::lock_guard lock(mutex_);
-      is_active_ = true;
-    }
-    reconcile();
-  });
+void PersistentQueries::start() { starter_.wake(); }
+
+kafka::Milliseconds PersistentQueries::activate() {
+  if (!commands_.replayed()) return kafka::Milliseconds(20);
+  if (const std::lock_guard lock(mutex_); is_active_) return kafka::Task::until_woken;
+  if (commands_.healthy()) delete_unused_directories(*commands_.state());
+  {
+    const std::lock_guard lock(mutex_);
+    is_active_ = true;
+  }
+  reconcile();
+  return kafka::Task::until_woken;
 }
 
 void PersistentQueries::stop() {
-  stopped_.stop();
-  starter_ = {};
-  decltype(supervisors_) closing;
-  const std::lock_guard lock(mutex_);
+  starter_.stop();
+  std::unique_lock lock(mutex_);
   is_active_ = false;
-  closing.swap(supervisors_);
-  for (const auto& [id, supervisor] : closing) supervisor->stop();
+  std::vector<SupervisorPtr> closing = std::exchange(terminated_, {});
+  for (const auto& [id, entry] : std::exchange(entries_, {})) closing.push_back(entry.supervisor);
+  replaced_.clear();
+  lock.unlock();
+  for (const SupervisorPtr& supervisor : closing) supervisor->stop();
+  for (const SupervisorPtr& supervisor : closing) supervisor->close();
 }
 
 // Of queries that were terminated while this server was down.
@@ -54,46 +59,67 @@ void PersistentQueries::delete_unused_directories(const LogState& state) const {
   }
 }
 
+PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query, const LogState& state) {
+  streams::ApplicationOptions options{.memory = memory_, .start_positions = *state.start_offsets.at(query.id)};
+  return {std::make_shared<QuerySupervisor>(settings_, query, holds_.contains(query.id) ? holds_.at(query.id) : "",
+                                            std::move(options), processing_log_.for_query(query.id), log_),
+          query.sequence, query.plan, query.paused, query.resumes};
+}
+
+void PersistentQueries::update(Entry& entry, const PersistentQuery& query) {
+  if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes) return;
+  if (entry.plan != query.plan) replaced_.push_back(entry.supervisor);
+  entry = {entry.supervisor, query.sequence, query.plan, query.paused, query.resumes};
+  entry.supervisor->update(query);
+}
+
+PersistentQueries::Entries::iterator PersistentQueries::terminate(Entries::iterator entry) {
+  terminated_.emplace_back(entry->second.supervisor)->terminate();
+  holds_.erase(entry->first);
+  return entries_.erase(entry);
+}
+
+// It runs after every command, so it walks both maps together.
 void PersistentQueries::reconcile() {
   const std::lock_guard lock(mutex_);
   if (!is_active_) return;
   const LogStatePtr state = commands_.state();
-  std::set<std::string> wanted;
-  for (auto [id, query] : state->engine.queries()) {
-    query.paused = query.paused || (holds_.contains(id) && !holds_.at(id).empty());
-    std::shared_ptr<QuerySupervisor>& supervisor = supervisors_[*wanted.insert(application_id(settings_, query)).first];
-    if (supervisor) {
-      supervisor->update(query);
-      continue;
-    }
-    supervisor = std::make_shared<QuerySupervisor>(
-        settings_, query,
-        streams::ApplicationOptions{.memory = memory_, .start_positions = *state->start_offsets.at(id)},
-        processing_log_.for_query(id), log_);
+  auto entry = entries_.begin();
+  for (const auto& [id, query] : state->engine.queries()) {
+    while (entry != entries_.end() &&
+           (entry->first < id || (entry->first == id && entry->second.sequence != query.sequence)))
+      entry = terminate(entry);
+    if (entry == entries_.end() || entry->first != id) entry = entries_.emplace_hint(entry, id, create(query, *state));
+    update(entry->second, query);
+    ++entry;
   }
-  for (const auto& [id, supervisor] : supervisors_)
-    if (!wanted.contains(id)) supervisor->terminate();
-  std::erase_if(supervisors_, [](const auto& entry) { return entry.second->is_finished(); });
+  while (entry != entries_.end()) entry = terminate(entry);
+  const Deadline passed(kafka::Milliseconds(0));
+  std::erase_if(replaced_, [&](const SupervisorPtr& supervisor) { return supervisor->wait_until_current(passed); });
+  std::erase_if(terminated_, [](const SupervisorPtr& supervisor) { return supervisor->is_finished(); });
 }
 
 void PersistentQueries::hold(const std::string& query_id, const std::string& reason) {
-  if (const std::lock_guard lock(mutex_); std::exchange(holds_[query_id], reason) == reason) return;
-  reconcile();
+  const std::lock_guard lock(mutex_);
+  const bool has_changed = std::exchange(holds_[query_id], reason) != reason;
+  if (reason.empty()) holds_.erase(query_id);
+  if (has_changed && entries_.contains(query_id)) entries_.at(query_id).supervisor->hold(reason);
 }
 
 void PersistentQueries::settle() {
   reconcile();
   std::unique_lock lock(mutex_);
-  const auto supervisors = supervisors_;
+  std::vector<SupervisorPtr> outdated = replaced_;
+  outdated.insert(outdated.end(), terminated_.begin(), terminated_.end());
   lock.unlock();
   const Deadline deadline(kafka::Milliseconds(15'000));
-  for (const auto& [id, supervisor] : supervisors) supervisor->wait_until_current(deadline);
+  for (const SupervisorPtr& supervisor : outdated) supervisor->wait_until_current(deadline);
 }
 
-std::shared_ptr<QuerySupervisor> PersistentQueries::find(const PersistentQuery& query) const {
+PersistentQueries::SupervisorPtr PersistentQueries::find(const PersistentQuery& query) const {
   const std::lock_guard lock(mutex_);
-  const auto found = supervisors_.find(application_id(settings_, query));
-  return found == supervisors_.end() ? nullptr : found->second;
+  const auto found = entries_.find(query.id);
+  return found == entries_.end() || found->second.sequence != query.sequence ? nullptr : found->second.supervisor;
 }
 
 RunningQueryPtr PersistentQueries::running(const PersistentQuery& query) const {
@@ -124,7 +150,9 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
         .add(labels, status.errors);
     out.counter("highwater_sql_query_restored_total", "Changelog records that were replayed.")
         .add(labels, status.restored);
-    out.counter("highwater_sql_query_restarts_total", "Restarts after a failure.").add(labels, found.restarts);
+    out.counter("highwater_sql_query_restarts_total", "Restarts after a failure.").add(labels, found.life.retries);
+    out.counter("highwater_sql_query_warnings_total", "Changes of topics or offsets that a query has continued after.")
+        .add(labels, found.warning_count);
     out.gauge("highwater_sql_query_lag", "Input records that this server has yet to process.").add(labels, status.lag);
     out.gauge("highwater_sql_query_tasks", "Tasks on this server, with standbys.").add(labels, status.tasks.size());
     out.gauge("highwater_sql_query_cache_bytes", "State in the write cache.").add(labels, status.cache_bytes);
@@ -134,8 +162,19 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
 }
 
 std::string_view state_name(const PersistentQuery& query, const QueryReport& report) {
-  if (report.status.state == streams::State::failed) return "ERROR";
+  if (!report.hold_reason.empty()) return "PAUSED";
+  if (report.life.state == supervisor::State::retrying || report.life.state == supervisor::State::failed)
+    return "ERROR";
   return query.paused ? "PAUSED" : "RUNNING";
+}
+
+std::string_view phase_name(const QueryReport& report) {
+  if (report.life.state == supervisor::State::failed) return "FAILED";
+  if (report.life.state == supervisor::State::retrying) return "RETRYING";
+  if (report.life.state != supervisor::State::running) return "STARTING";
+  if (report.status.state == streams::State::restoring) return "RESTORING";
+  if (report.status.state == streams::State::paused) return "PAUSED";
+  return report.status.state == streams::State::running ? "RUNNING" : "REBALANCING";
 }
 
 }  // namespace highwater::sql

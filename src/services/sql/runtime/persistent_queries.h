@@ -4,6 +4,8 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <string>
+#include <vector>
 
 #include "services/sql/runtime/command_log.h"
 #include "services/sql/runtime/processing_log_writer.h"
@@ -34,7 +36,24 @@ class PersistentQueries {
   void write_metrics(metrics::TextWriter& out) const;
 
  private:
-  std::shared_ptr<QuerySupervisor> find(const PersistentQuery& query) const;
+  using SupervisorPtr = std::shared_ptr<QuerySupervisor>;
+  // The part of a query that commands change, so that reconcile() need not call every supervisor.
+  struct Entry {
+    SupervisorPtr supervisor;
+    std::uint64_t sequence = 0;
+    PlanPtr plan;
+    bool paused = false;
+    std::uint64_t resumes = 0;
+  };
+  using Entries = std::map<std::string, Entry>;  // by query id
+
+  kafka::Milliseconds activate();
+  // These need the lock.
+  Entry create(const PersistentQuery& query, const LogState& state);
+  void update(Entry& entry, const PersistentQuery& query);
+  Entries::iterator terminate(Entries::iterator entry);
+
+  SupervisorPtr find(const PersistentQuery& query) const;
   void delete_unused_directories(const LogState& state) const;
 
   const ServerSettings& settings_;
@@ -43,14 +62,17 @@ class PersistentQueries {
   Logger log_;
   std::shared_ptr<streams::MemoryPool> memory_;
   mutable std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<QuerySupervisor>> supervisors_;  // by application id
-  std::map<std::string, std::string> holds_;                             // reasons by query id
+  Entries entries_;
+  std::vector<SupervisorPtr> replaced_;       // until the new version has taken over
+  std::vector<SupervisorPtr> terminated_;     // until their state is deleted
+  std::map<std::string, std::string> holds_;  // reasons by query id; none is empty
   bool is_active_ = false;
-  StopSignal stopped_;
-  Thread starter_;
+  kafka::Task starter_;
 };
 
 // RUNNING, PAUSED or ERROR.
 std::string_view state_name(const PersistentQuery& query, const QueryReport& report);
+// More precisely: STARTING, REBALANCING, RESTORING, RUNNING, PAUSED, RETRYING or FAILED.
+std::string_view phase_name(const QueryReport& report);
 
 }  // namespace highwater::sql

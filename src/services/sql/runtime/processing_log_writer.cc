@@ -8,16 +8,19 @@ namespace {
 constexpr std::size_t max_queued_bytes = 8 << 20;
 constexpr std::size_t max_part_bytes = 256 << 10;  // of an entry's text and of its record
 constexpr kafka::Milliseconds warning_interval{10'000};
+constexpr kafka::Milliseconds batch_interval{100};
 
 }  // namespace
 
 ProcessingLogWriter::ProcessingLogWriter(ProcessingLogSettings settings, ClientsPtr clients, Logger log)
-    : settings_(std::move(settings)), clients_(std::move(clients)), log_(std::move(log)), thread_([this] { run(); }) {}
+    : settings_(std::move(settings)),
+      clients_(std::move(clients)),
+      log_(std::move(log)),
+      task_(clients_->runtime().create_task([this] { return step(); })) {}
 
 ProcessingLogWriter::~ProcessingLogWriter() {
-  const std::lock_guard lock(mutex_);
-  is_stopping_ = true;
-  changed_.notify_all();
+  task_.stop();
+  step();
 }
 
 ProcessingLog ProcessingLogWriter::for_query(std::string query_id) {
@@ -38,7 +41,7 @@ void ProcessingLogWriter::add(const std::string& query_id, ProcessingError error
     return;
   }
   queued_bytes_ += queue_.emplace_back(error.to_json(query_id, now_ms()).dump()).size();
-  changed_.notify_all();
+  if (std::exchange(is_idle_, false)) task_.wake();
 }
 
 SqlResult<void> ProcessingLogWriter::ensure_topic() {
@@ -50,18 +53,15 @@ SqlResult<void> ProcessingLogWriter::ensure_topic() {
       .create_topic(settings_.topic, {settings_.partitions, settings_.replicas});
 }
 
-void ProcessingLogWriter::run() {
-  for (;;) {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return is_stopping_ || !queue_.empty(); });
-    if (queue_.empty()) return;
-    const std::vector<std::string> entries = std::exchange(queue_, {});
-    queued_bytes_ = 0;
-    lock.unlock();
-    send(entries);
-    lock.lock();
-    changed_.wait_for(lock, kafka::Milliseconds(100), [this] { return is_stopping_; });
-  }
+kafka::Milliseconds ProcessingLogWriter::step() {
+  std::unique_lock lock(mutex_);
+  is_idle_ = queue_.empty();
+  if (is_idle_) return kafka::Task::until_woken;
+  const std::vector<std::string> entries = std::exchange(queue_, {});
+  queued_bytes_ = 0;
+  lock.unlock();
+  send(entries);
+  return batch_interval;
 }
 
 void ProcessingLogWriter::send(const std::vector<std::string>& entries) {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <array>
-#include <condition_variable>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -28,21 +27,20 @@ class ProcessingLogWriter {
 
  private:
   void add(const std::string& query_id, ProcessingError error);
-  void run();
+  kafka::Milliseconds step();
   void send(const std::vector<std::string>& entries);
 
   ProcessingLogSettings settings_;
   ClientsPtr clients_;
   Logger log_;
   std::mutex mutex_;
-  std::condition_variable changed_;
   std::vector<std::string> queue_;
   std::size_t queued_bytes_ = 0;
   std::array<std::uint64_t, 4> counts_{};  // by kind
   std::shared_ptr<std::atomic<std::uint64_t>> dropped_ = std::make_shared<std::atomic<std::uint64_t>>();
   Deadline next_warning_{kafka::Milliseconds(0)};
-  bool is_stopping_ = false;
-  Thread thread_;
+  bool is_idle_ = true;  // otherwise the task will run without a wake
+  kafka::Task task_;
 };
 
 }  // namespace highwater::sql

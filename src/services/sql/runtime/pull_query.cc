@@ -2,11 +2,12 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <cstring>
 #include <utility>
 
+#include "foundation/base/backoff.h"
 #include "services/sql/formats/internal_format.h"
+#include "services/sql/runtime/cluster.h"
 
 namespace highwater::sql {
 namespace {
@@ -192,18 +193,18 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
   PullRun run(query, sink);
   const Deadline deadline(limit);
   StopSignal timer;
-  for (kafka::Milliseconds delay(10); sink.tick(); delay = std::min(delay * 2, kafka::Milliseconds(200))) {
+  for (std::int32_t failures = 1; sink.tick(); ++failures) {
     SqlResult<void> result = run.attach(queries);
     if (result) result = run.read_all(forwarding);
     if (const std::optional<Error>& error = run.final_error()) return std::unexpected(*error);
     if (result || run.is_over()) return {};
-    const QueryReport report = queries.report(query.source);
-    const bool has_failed = report.status.state == streams::State::failed && !report.failures.empty();
-    if (has_failed || deadline.has_passed()) {
+    const streams::Status status = queries.report(query.source).status;
+    const bool lasts = status.state == streams::State::failed || (status.error && is_unknown_topic(*status.error));
+    if (lasts || deadline.has_passed()) {
       return unavailable(fmt::format("Table {} is not available now: {}", quote_identifier(query.plan.table->name),
-                                     has_failed ? report.failures.back().text : result.error().text));
+                                     status.error ? status.error->text : result.error().text));
     }
-    timer.wait(delay);
+    timer.wait(kafka::Milliseconds(exponential_backoff(Duration::from_ms(10), Duration::from_ms(200), failures).ms()));
   }
   return {};
 }

@@ -50,6 +50,38 @@ std::function<std::int64_t(const kafka::Received&)> event_time(const Source& sou
   };
 }
 
+class PushQuery final : public StreamedQuery {
+ public:
+  PushQuery(PlanPtr plan, std::unique_ptr<TopicReader> reader, StateBudget& budget)
+      : StreamedQuery(std::move(reader)), plan_(std::move(plan)), share_(budget) {}
+
+  SqlResult<void> start(const ExecutionContext& context, RowSink& sink) {
+    const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
+    HW_ASSIGN(const Topology topology, push_topology(*plan_, consume, context));
+    auto opened = streams::LocalExecutor::open(topology.graph, topology.on_error);
+    if (!opened) return invalid(opened.error().text);
+    executor_ = std::make_unique<streams::LocalExecutor>(std::move(*opened));
+    return {};
+  }
+
+  SqlResult<bool> step() override {
+    streams::Result<void> processed;
+    HW_ASSIGN(const bool has_more, reader().read([&](const kafka::Received& record) {
+      processed = executor_->pipe_received(record);
+      return processed && continues_;
+    }));
+    if (!processed) return cluster_error("The query failed", processed.error());
+    HW_TRY(share_.update(executor_->trim_state()));
+    return has_more;
+  }
+
+ private:
+  PlanPtr plan_;
+  StateShare share_;
+  std::unique_ptr<streams::LocalExecutor> executor_;
+  bool continues_ = true;
+};
+
 bool depends_on_order(const Plan& plan) { return !plan.analysis.joins.empty() || plan.analysis.query.window; }
 
 }  // namespace
@@ -69,8 +101,8 @@ SqlResult<PlanPtr> plan_push_query(const Query& query, const Catalog& catalog, c
   return plan_query(grouped, catalog, properties, QueryUse::push);
 }
 
-SqlResult<TopicReader> open_sources(const Plan& plan, const Properties& properties, Clients& clients,
-                                    const RegistryPtr& registry) {
+SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Properties& properties, Clients& clients,
+                                                     const RegistryPtr& registry) {
   const bool is_bounded = plan.analysis.query.emit == Emit::none;
   std::vector<TopicReader::Input> inputs;
   for (const SourceKind kind : {SourceKind::table, SourceKind::stream}) {
@@ -85,24 +117,11 @@ SqlResult<TopicReader> open_sources(const Plan& plan, const Properties& properti
   return TopicReader::open(clients, inputs, depends_on_order(plan) ? merge : follow);
 }
 
-SqlResult<void> run_push_query(const Plan& plan, TopicReader& reader, const ExecutionContext& context,
-                               StateBudget& budget, RowSink& sink) {
-  bool continues = true;
-  const auto consume = [&](const PushedRow& row) { continues = continues && sink.add(row); };
-  HW_ASSIGN(const Topology topology, push_topology(plan, consume, context));
-  auto driver = streams::LocalExecutor::open(topology.graph, topology.on_error);
-  if (!driver) return invalid(driver.error().text);
-  StateShare share(budget);
-  streams::Result<void> processed;
-  while (continues && sink.tick() && !reader.is_complete()) {
-    HW_TRY(reader.read([&](const kafka::Received& record) {
-      processed = driver->pipe_received(record);
-      return processed && continues;
-    }));
-    if (!processed) return cluster_error("The query failed", processed.error());
-    HW_TRY(share.update(driver->trim_state()));
-  }
-  return {};
+SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, std::unique_ptr<TopicReader> reader,
+                                             const ExecutionContext& context, StateBudget& budget, RowSink& sink) {
+  auto query = std::make_unique<PushQuery>(std::move(plan), std::move(reader), budget);
+  HW_TRY(query->start(context, sink));
+  return query;
 }
 
 }  // namespace highwater::sql

@@ -1,6 +1,5 @@
-// Runs a push query, or a pull query on a stream, on the calling thread with a consumer of its own. It creates no
-// group, topic or file, so it needs only READ on its sources, and a slow client delays nothing else. Its state is in
-// memory.
+// Runs a push query, or a pull query on a stream, with a consumer of its own. It creates no group, topic or file, so it
+// needs only READ on its sources, and a slow client delays nothing else. Its state is in memory.
 #pragma once
 
 #include <atomic>
@@ -25,9 +24,10 @@ bool reads_from_beginning(const Source& source, const Properties& properties);
 SqlResult<PlanPtr> plan_push_query(const Query& query, const Catalog& catalog, const Properties& properties);
 
 // Fixes where the query starts. A pull query reads what the topics contain now.
-SqlResult<TopicReader> open_sources(const Plan& plan, const Properties& properties, Clients& clients,
-                                    const RegistryPtr& registry);
-SqlResult<void> run_push_query(const Plan& plan, TopicReader& reader, const ExecutionContext& context,
-                               StateBudget& budget, RowSink& sink);
+SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Properties& properties, Clients& clients,
+                                                     const RegistryPtr& registry);
+// The budget and the sink must outlive the result.
+SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, std::unique_ptr<TopicReader> reader,
+                                             const ExecutionContext& context, StateBudget& budget, RowSink& sink);
 
 }  // namespace highwater::sql

@@ -3,21 +3,44 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
-#include "services/sql/runtime/cluster.h"
+#include "streams/runtime/job_runner.h"
 
 namespace highwater::sql {
 namespace {
 
 using kafka::Milliseconds;
+using streams::read_clocks;
 
-constexpr std::size_t max_failures = 10;
+constexpr std::size_t max_messages = 10;
 // Longer than a crashed server stays in the query's group.
 constexpr Milliseconds deletion_limit{120'000};
+constexpr Milliseconds deletion_retry{2'000};
+constexpr Milliseconds recovery_check{200};  // from a restart until the query has shown that it works
+constexpr Milliseconds longest_retry = std::chrono::days(365);
 
 bool has_own_cache(const PersistentQuery& query) {
   return query.properties.contains("statestore.cache.max.bytes") ||
          query.properties.contains("cache.max.bytes.buffering");
+}
+
+supervisor::Options retry_options(const ServerSettings& settings, const PersistentQuery& query) {
+  return {.first_delay = Duration::from_ms(std::min(settings.first_retry, longest_retry).count()),
+          .longest_delay =
+              Duration::from_ms(std::min(std::max(settings.first_retry, settings.last_retry), longest_retry).count()),
+          .seed = query.sequence};
+}
+
+void add_message(std::deque<QueryMessage>& messages, std::string text) {
+  messages.push_back({now_ms(), std::move(text)});
+  if (messages.size() > max_messages) messages.pop_front();
+}
+
+bool has_nothing_to_do(const streams::Status& status) {
+  if (status.state != streams::State::running) return status.state == streams::State::paused;
+  const auto is_done = [](const streams::InputStatus& input) { return input.committed >= input.end; };
+  return std::ranges::all_of(status.tasks, [&](const auto& task) { return std::ranges::all_of(task.inputs, is_done); });
 }
 
 }  // namespace
@@ -27,38 +50,66 @@ std::string application_id(const ServerSettings& settings, const PersistentQuery
   return settings.prefix() + "query_" + query.id + (query.id.ends_with(suffix) ? "" : suffix);
 }
 
-QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery query,
+QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                                  streams::ApplicationOptions options, ProcessingLog processing_log, Logger log)
     : settings_(settings),
       options_(std::move(options)),
-      context_{settings.registry, std::move(processing_log)},
+      processing_log_(std::move(processing_log)),
       log_(std::move(log)),
       query_(std::move(query)),
-      thread_([this] { run(); }) {}
+      hold_reason_(std::move(hold_reason)),
+      supervisor_(retry_options(settings, query_)),
+      task_(settings.runtime.create_task([this] { return step(); })) {
+  options_.runtime = settings.runtime;
+  options_.on_change = task_.waker();
+  options_.on_warning = [this](const std::string& text) { warn(text); };
+  task_.wake();
+}
 
 void QuerySupervisor::update(const PersistentQuery& query) {
   const std::lock_guard lock(mutex_);
-  if (query.plan == query_.plan && query.paused == query_.paused) return;
+  if (query.plan != query_.plan || (query.resumes != query_.resumes && !running_)) supervisor_.restart();
   query_ = query;
-  if (running_) query.paused ? running_->application.pause() : running_->application.resume();
-  changed_.notify_all();
+  apply_pause();
+  task_.wake();
+}
+
+void QuerySupervisor::hold(const std::string& reason) {
+  const std::lock_guard lock(mutex_);
+  hold_reason_ = reason;
+  // The loss of the right may have made the query fail first.
+  if (reason.empty() && !running_) supervisor_.restart();
+  apply_pause();
+  task_.wake();
+}
+
+void QuerySupervisor::apply_pause() {
+  if (running_) is_paused() ? running_->application.pause() : running_->application.resume();
 }
 
 void QuerySupervisor::terminate() {
   const std::lock_guard lock(mutex_);
   is_terminated_ = true;
-  changed_.notify_all();
+  supervisor_.set_target(supervisor::Target::stopped);
+  task_.wake();
 }
 
 void QuerySupervisor::stop() {
   const std::lock_guard lock(mutex_);
   is_stopping_ = true;
-  changed_.notify_all();
+  supervisor_.set_target(supervisor::Target::stopped);
+  task_.wake();
 }
 
-void QuerySupervisor::wait_until_current(const Deadline& deadline) {
-  std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, deadline.remaining(), [this] { return !active_plan_ || !is_outdated(active_plan_); });
+void QuerySupervisor::close() {
+  stop();
+  task_.stop();
+  step();
+}
+
+bool QuerySupervisor::wait_until_current(const Deadline& deadline) {
+  Lock lock(mutex_);
+  return changed_.wait_for(lock, deadline.remaining(), [this] { return !active_plan_ || !is_outdated(active_plan_); });
 }
 
 bool QuerySupervisor::is_finished() const {
@@ -73,9 +124,23 @@ RunningQueryPtr QuerySupervisor::running() const {
 
 QueryReport QuerySupervisor::report() const {
   const std::lock_guard lock(mutex_);
-  QueryReport report = report_;
-  if (running_) report.status = running_->application.status();
+  QueryReport report{{}, supervisor_.status(), hold_reason_, errors_, warnings_, warning_count_};
+  if (running_) {
+    report.status = running_->application.status();
+    if (const auto time = report.status.last_progress_time) report.life.last_progress_time = WallTime{*time};
+  } else if (!active_plan_ &&
+             (report.life.state == supervisor::State::retrying || report.life.state == supervisor::State::failed)) {
+    report.status.state = streams::State::failed;
+    report.status.error = kafka::Error{.text = report.life.last_error};
+  }
   return report;
+}
+
+void QuerySupervisor::warn(const std::string& text) {
+  const std::lock_guard lock(mutex_);
+  log_.warn("Query {}: {}", query_.id, text);
+  add_message(warnings_, text);
+  ++warning_count_;
 }
 
 kafka::Config QuerySupervisor::config_of(const PersistentQuery& query) const {
@@ -84,87 +149,144 @@ kafka::Config QuerySupervisor::config_of(const PersistentQuery& query) const {
   for (const auto& [name, value] : query.properties)
     if (!name.starts_with("ksql.")) config[name] = value;
   config["application.id"] = application_id(settings_, query);
-  config["auto.offset.reset"] = "earliest";  // `latest` became start offsets when the query was created
+  config["auto.offset.reset"] = "earliest";  // `latest` became start positions when the query was created
+  // A deleted sink would come back without its settings.
+  config.emplace("producer.allow.auto.create.topics", "false");
+  // Heartbeats are most of what an idle query costs.
+  const auto is_set = [&](const std::string& key) {
+    return config.contains(key) || config.contains("consumer." + key);
+  };
+  if (!is_set("heartbeat.interval.ms") && !is_set("session.timeout.ms"))
+    config["consumer.heartbeat.interval.ms"] = "3000";
   return config;
 }
 
-SqlResult<RunningQueryPtr> QuerySupervisor::start(const PersistentQuery& query) {
-  HW_ASSIGN(Topology topology, persistent_topology(*query.plan, *query.target, context_));
-  streams::ApplicationOptions options = options_;
-  options.on_error = topology.on_error;
-  options.starts_paused = query.paused;
-  if (has_own_cache(query)) options.memory = nullptr;
-  auto application = streams::Application::start(topology.graph, config_of(query), std::move(options));
-  if (!application) return cluster_error("Cannot start", application.error());
-  return std::make_shared<RunningQuery>(RunningQuery{query.plan, std::move(topology.table), std::move(*application)});
-}
-
-void QuerySupervisor::supervise(const RunningQueryPtr& running) {
-  std::unique_lock lock(mutex_);
-  running_ = running;
-  query_.paused ? running->application.pause() : running->application.resume();
-  while (!changed_.wait_for(lock, Milliseconds(500), [&] { return is_outdated(running->plan); }) &&
-         running->application.status().state != streams::State::failed)
-    continue;
-  running_.reset();
-}
-
-void QuerySupervisor::back_off(const PersistentQuery& query, const Error& error, Milliseconds delay) {
-  std::unique_lock lock(mutex_);
-  if (is_outdated(query.plan)) return;
-  log_.error("Query {} failed and restarts in {} ms: {}", query.id, delay.count(), error.text);
-  report_.failures.push_back({now_ms(), error.text});
-  if (report_.failures.size() > max_failures) report_.failures.pop_front();
-  report_.status.state = streams::State::failed;
-  changed_.wait_for(lock, delay, [&] { return is_outdated(query.plan); });
-  report_.status.state = streams::State::rebalancing;
-  ++report_.restarts;
-}
-
-void QuerySupervisor::run() {
-  std::unique_lock lock(mutex_);
-  for (Milliseconds delay = settings_.first_retry; !is_stopping_ && !is_terminated_; lock.lock()) {
-    const PersistentQuery query = query_;
-    active_plan_ = query.plan;
-    lock.unlock();
-    const Deadline stable(settings_.last_retry);
-    SqlResult<RunningQueryPtr> running = start(query);
-    if (running) {
-      log_.info("Started query {}", query.id);
-      supervise(*running);
-      if (const auto closed = (*running)->application.close(); !closed) running = invalid(closed.error().text);
+Milliseconds QuerySupervisor::step() {
+  using supervisor::Action;
+  for (Lock lock(mutex_);;) {
+    const Instant now = read_clocks().instant;
+    switch (supervisor_.next(now)) {
+      case Action::start:
+        start(lock);
+        break;
+      case Action::run:
+        if (observe())
+          return supervisor_.is_recovering() && obstacle_.empty() ? recovery_check : kafka::Task::until_woken;
+        break;
+      case Action::stop:
+        release(lock);
+        break;
+      case Action::hold:
+      case Action::wait:
+        return is_terminated_ && !is_finished_ ? delete_state(lock) : streams::delay_until(supervisor_.deadline(now));
     }
-    lock.lock();
-    active_plan_.reset();
-    changed_.notify_all();
-    lock.unlock();
-    if (running || stable.has_passed()) delay = settings_.first_retry;
-    if (running) continue;
-    back_off(query, running.error(), delay);
-    if (running.error().kind != ErrorKind::unavailable) delay = std::min(delay * 2, settings_.last_retry);
   }
-  if (is_terminated_) {
-    const PersistentQuery query = query_;
-    lock.unlock();
-    delete_state(query);
-    lock.lock();
+}
+
+kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query, bool is_paused) {
+  SqlResult<Topology> topology =
+      persistent_topology(*query.plan, *query.target, {settings_.registry_for(query.creator), processing_log_});
+  if (!topology) return std::unexpected(kafka::Error{.text = topology.error().text});
+  streams::ApplicationOptions options = options_;
+  options.on_error = topology->on_error;
+  options.starts_paused = is_paused;
+  if (has_own_cache(query)) options.memory = nullptr;
+  HW_ASSIGN(streams::Application application,
+            streams::Application::start(topology->graph, config_of(query), std::move(options)));
+  return std::make_shared<RunningQuery>(RunningQuery{query.plan, std::move(topology->table), std::move(application)});
+}
+
+void QuerySupervisor::start(Lock& lock) {
+  const PersistentQuery query = query_;
+  const bool starts_paused = is_paused();
+  active_plan_ = query.plan;
+  lock.unlock();
+  kafka::Result<RunningQueryPtr> opened = open(query, starts_paused);
+  lock.lock();
+  if (opened) {
+    log_.info("Started query {}", query.id);
+    running_ = std::move(*opened);
+    supervisor_.on_started();
+    if (is_outdated(query.plan)) supervisor_.restart();
+    return apply_pause();
   }
-  is_finished_ = true;
+  active_plan_.reset();
+  changed_.notify_all();
+  if (!is_outdated(query.plan) && query.resumes == query_.resumes) on_error(opened.error());
+}
+
+// Returns false if the application has failed.
+bool QuerySupervisor::observe() {
+  const streams::Status status = running_->application.status();
+  const std::string obstacle = status.error.value_or(kafka::Error()).text;
+  if (status.last_progress_time || (obstacle.empty() && has_nothing_to_do(status))) supervisor_.on_success();
+  if (status.state == streams::State::failed) {
+    on_error(status.error.value_or(kafka::Error()));
+    return false;
+  }
+  if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty()) {
+    log_.warn("Query {} cannot progress: {}", query_.id, obstacle);
+    add_message(errors_, obstacle);
+  }
+  supervisor_.set_obstacle(read_clocks(), obstacle);
+  return true;
+}
+
+// A missing right, a record that fails and a wrong schema are retried too: a person repairs them elsewhere, and expects
+// the query to recover. Only lost state and moved keys need a decision about the query itself.
+void QuerySupervisor::on_error(const kafka::Error& error) {
+  const bool restarts = !streams::needs_repair(error);
+  // An attempt that waits for the cluster or for a topic repeats no record, so its delay need not grow.
+  if (error.is_transient() || streams::is_missing_topic(error)) supervisor_.on_success();
+  const supervisor::Now now = read_clocks();
+  const std::string text =
+      restarts ? error.text : error.text + ". The query has stopped: repair this and RESUME it, or create it again";
+  supervisor_.on_error(now, {text, restarts});
+  add_message(errors_, text);
+  if (!restarts) return log_.error("Query {} failed: {}", query_.id, text);
+  log_.error("Query {} failed and restarts in {} ms: {}", query_.id,
+             streams::delay_until(supervisor_.deadline(now.instant)).count(), text);
+}
+
+void QuerySupervisor::release(Lock& lock) {
+  const RunningQueryPtr running = std::exchange(running_, nullptr);
+  lock.unlock();
+  const bool had_failed = running->application.status().state == streams::State::failed;
+  const kafka::Result<void> closed = running->application.close();
+  const std::optional<std::int64_t> progress = running->application.status().last_progress_time;
+  lock.lock();
+  if (!closed && !had_failed) log_.warn("Query {} did not commit as it closed: {}", query_.id, closed.error().text);
+  if (progress) supervisor_.on_progress({read_clocks().instant, WallTime{*progress}});
+  supervisor_.on_stopped();
+  obstacle_.clear();
+  active_plan_.reset();
+  changed_.notify_all();
 }
 
 // The brokers refuse this until the last server has left the group.
-void QuerySupervisor::delete_state(const PersistentQuery& query) {
+Milliseconds QuerySupervisor::delete_state(Lock& lock) {
+  const PersistentQuery query = query_;
+  const bool is_first = !deletion_deadline_;
+  const Deadline deadline = deletion_deadline_.value_or(Deadline(deletion_limit));
+  deletion_deadline_ = deadline;
+  lock.unlock();
   const kafka::Config config = config_of(query);
-  if (const auto deleted = streams::Application::delete_local_state(config); !deleted)
-    log_.warn("Cannot delete the local state of query {}: {}", query.id, deleted.error().text);
-  const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, context_);
-  for (const Deadline deadline(deletion_limit); topology;) {
-    const auto deleted = streams::Application::delete_cluster_state(topology->graph, config);
-    if (deleted) return log_.info("Terminated query {}", query.id);
-    std::unique_lock lock(mutex_);
-    if (deadline.has_passed() || changed_.wait_for(lock, Milliseconds(2000), [this] { return is_stopping_; }))
-      return log_.warn("Cannot delete the group and topics {}*: {}", config.at("application.id"), deleted.error().text);
+  if (const auto removed = is_first ? streams::Application::delete_local_state(config) : kafka::Result<void>();
+      !removed)
+    log_.warn("Cannot delete the local state of query {}: {}", query.id, removed.error().text);
+  const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, {settings_.registry});
+  const kafka::Result<void> deleted =
+      topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
+               : std::unexpected(kafka::Error{.text = topology.error().text});
+  lock.lock();
+  if (!deleted && !is_stopping_ && !deadline.has_passed()) return deletion_retry;
+  if (deleted) {
+    log_.info("Terminated query {}", query.id);
+  } else {
+    log_.warn("Cannot delete the group and topics {}*: {}", config.at("application.id"), deleted.error().text);
   }
+  is_finished_ = true;
+  return kafka::Task::until_woken;
 }
 
 }  // namespace highwater::sql

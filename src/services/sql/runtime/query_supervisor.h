@@ -1,5 +1,5 @@
-// Runs this server's instance of one persistent query: starts it, restarts it after a failure or a replacement, and
-// deletes its state after it is terminated. Each has a thread, because these steps wait for the cluster. Thread-safe.
+// Runs this server's instance of one persistent query, as a task: starts it, restarts it after a failure or a
+// replacement, and deletes its state after it is terminated. Thread-safe.
 #pragma once
 
 #include <highwater/streams/application.h>
@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 
+#include "machines/supervisor/supervisor.h"
 #include "services/sql/engine/engine.h"
 #include "services/sql/execution/topology.h"
 #include "services/sql/runtime/settings.h"
@@ -27,30 +28,37 @@ struct RunningQuery {
 };
 using RunningQueryPtr = std::shared_ptr<RunningQuery>;
 
-struct QueryFailure {
+struct QueryMessage {
   std::int64_t time_ms = 0;
   std::string text;
 };
 
 struct QueryReport {
-  streams::Status status;             // its counters start at 0 after a restart
-  std::deque<QueryFailure> failures;  // the last ten
-  std::uint64_t restarts = 0;
+  // Its counters start at 0 after a restart. `failed` lasts until the next start; `error` while it cannot progress.
+  streams::Status status;
+  supervisor::Status life;  // over all restarts
+  std::string hold_reason;
+  std::deque<QueryMessage> errors;    // the last ten
+  std::deque<QueryMessage> warnings;  // the last ten
+  std::uint64_t warning_count = 0;
 };
 
 class QuerySupervisor {
  public:
-  QuerySupervisor(const ServerSettings& settings, PersistentQuery query, streams::ApplicationOptions options,
-                  ProcessingLog processing_log, Logger log);
-  ~QuerySupervisor() { stop(); }
+  QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
+                  streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
+  ~QuerySupervisor() { close(); }
 
   // After CREATE OR REPLACE, PAUSE or RESUME.
   void update(const PersistentQuery& query);
+  void hold(const std::string& reason);
   void terminate();
-  // Closes the query and keeps its state. Does not wait.
+  // Begins to close the query, and keeps its state. Does not wait.
   void stop();
-  // Waits until no terminated or replaced version runs.
-  void wait_until_current(const Deadline& deadline);
+  // The same, and waits. It needs no free thread of the pool.
+  void close();
+  // Waits until no terminated or replaced version runs. Returns false at the deadline.
+  bool wait_until_current(const Deadline& deadline);
   bool is_finished() const;
 
   // Null while the query starts or waits for a restart.
@@ -58,30 +66,45 @@ class QuerySupervisor {
   QueryReport report() const;
 
  private:
-  void run();
-  void supervise(const RunningQueryPtr& running);
-  SqlResult<RunningQueryPtr> start(const PersistentQuery& query);
-  void back_off(const PersistentQuery& query, const Error& error, kafka::Milliseconds delay);
-  void delete_state(const PersistentQuery& query);
-  kafka::Config config_of(const PersistentQuery& query) const;
-  // Needs the lock.
+  using Lock = std::unique_lock<std::mutex>;
+
+  kafka::Milliseconds step();
+  // These release the lock while they wait.
+  void start(Lock& lock);
+  void release(Lock& lock);
+  kafka::Milliseconds delete_state(Lock& lock);
+  // These need the lock.
+  bool observe();
+  void on_error(const kafka::Error& error);
+  void apply_pause();
+  bool is_paused() const { return query_.paused || !hold_reason_.empty(); }
   bool is_outdated(const PlanPtr& plan) const { return is_stopping_ || is_terminated_ || query_.plan != plan; }
+
+  kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, bool is_paused);
+  void warn(const std::string& text);
+  kafka::Config config_of(const PersistentQuery& query) const;
 
   const ServerSettings& settings_;
   streams::ApplicationOptions options_;
-  ExecutionContext context_;
+  ProcessingLog processing_log_;
   Logger log_;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   PersistentQuery query_;
-  PlanPtr active_plan_;  // from before the start until after the close
-  RunningQueryPtr running_;
-  QueryReport report_;
+  std::string hold_reason_;
+  supervisor::Supervisor supervisor_;
+  PlanPtr active_plan_;      // from before the start until after the close
+  RunningQueryPtr running_;  // from the start until the close begins
+  std::string obstacle_;     // of running_
+  std::deque<QueryMessage> errors_;
+  std::deque<QueryMessage> warnings_;
+  std::uint64_t warning_count_ = 0;
+  std::optional<Deadline> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
   bool is_stopping_ = false;
   bool is_finished_ = false;
-  Thread thread_;
+  kafka::Task task_;
 };
 
 }  // namespace highwater::sql

@@ -8,7 +8,7 @@ namespace highwater::sql {
 class RowSink {
  public:
   virtual bool add(const PushedRow& row) = 0;
-  // Called several times a second, also without rows.
+  // Called after each batch of rows, and several times a second while a pull query finds none.
   virtual bool tick() = 0;
 
  protected:

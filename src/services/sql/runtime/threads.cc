@@ -1,7 +1,8 @@
 #include "services/sql/runtime/threads.h"
 
+#include <highwater/runtime.h>
+
 #include <chrono>
-#include <thread>
 
 namespace highwater::sql {
 namespace {
@@ -13,8 +14,6 @@ kafka::Milliseconds read_clock() {
 
 }  // namespace
 
-Thread::Thread(std::function<void()> work) : thread_(std::make_shared<std::jthread>(std::move(work))) {}
-
 void StopSignal::stop() {
   const std::lock_guard lock(mutex_);
   is_stopped_ = true;
@@ -22,6 +21,7 @@ void StopSignal::stop() {
 }
 
 bool StopSignal::wait(kafka::Milliseconds limit) {
+  const kafka::BlockingScope blocking;
   std::unique_lock lock(mutex_);
   return changed_.wait_for(lock, limit, [this] { return is_stopped_; });
 }

@@ -1,25 +1,13 @@
-// Background threads and their timed waits.
+// Timed waits and clocks.
 #pragma once
 
 #include <highwater/client.h>
 
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <mutex>
 
 namespace highwater::sql {
-
-// A std::jthread without its header. Destroying or replacing it waits for the thread.
-class Thread {
- public:
-  Thread() = default;
-  explicit Thread(std::function<void()> work);
-
- private:
-  std::shared_ptr<void> thread_;
-};
 
 class StopSignal {
  public:

@@ -22,33 +22,74 @@ SqlResult<void> checked(const kafka::Result<T>& result) {
 
 }  // namespace
 
-SqlResult<TopicReader> TopicReader::open(Clients& clients, const std::vector<Input>& inputs, Mode mode) {
+SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, const std::vector<Input>& inputs,
+                                                          Mode mode) {
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
-  TopicReader reader(std::move(consumer), mode);
-  std::map<std::string, kafka::Partitions> by_topic;
-  kafka::Partitions all;
-  for (const Input& input : inputs) {
-    HW_ASSIGN(by_topic[input.topic], clients.partitions_of(input.topic));
-    all.insert(by_topic[input.topic].begin(), by_topic[input.topic].end());
-  }
-  HW_TRY(checked(reader.consumer_.assign(all)));
+  std::unique_ptr<TopicReader> reader(new TopicReader(std::move(consumer), mode));
+  reader->consumer_.on_topic_event([self = reader.get()](const auto& event) { return self->on_topic_event(event); });
   for (const Input& input : inputs)
-    if (const auto first_use = by_topic.extract(input.topic)) HW_TRY(reader.add_input(input, first_use.mapped()));
+    if (!reader->indexes_.contains({input.topic, 0})) HW_TRY(reader->add_input(clients, input));
+  HW_TRY(reader->assign_queues());
   return reader;
 }
 
-SqlResult<void> TopicReader::add_input(const Input& input, const kafka::Partitions& partitions) {
+SqlResult<void> TopicReader::add_input(Clients& clients, const Input& input) {
+  const auto facts = clients.admin().describe_topic(input.topic);
+  if (!facts) return cluster_error("Cannot read topic '" + input.topic + "'", facts.error());
+  const kafka::Partitions partitions = all_partitions(input.topic, std::ssize(facts->partitions));
   auto ends = consumer_.offsets_for(partitions, kafka::latest);
   HW_TRY(checked(ends));
   auto starts = input.from_beginning ? consumer_.offsets_for(partitions, kafka::earliest) : ends;
   HW_TRY(checked(starts));
-  for (const kafka::Partition& partition : partitions) {
-    HW_TRY(checked(consumer_.seek(partition, (*starts)[partition])));
-    indexes_[partition] = queues_.size();
-    queues_.push_back({partition, input.timestamp, {}, (*starts)[partition], (*ends)[partition]});
-    classify(queues_.size() - 1);
-  }
+  for (const kafka::Partition& partition : partitions)
+    add_queue({.partition = partition,
+               .timestamp = input.timestamp,
+               .fetched = (*starts)[partition],
+               .end = (*ends)[partition],
+               .topic_id = facts->id,
+               .is_at_beginning = input.from_beginning});
   return {};
+}
+
+void TopicReader::add_queue(Queue queue) {
+  indexes_[queue.partition] = queues_.size();
+  queues_.push_back(std::move(queue));
+  classify(queues_.size() - 1);
+}
+
+SqlResult<void> TopicReader::assign_queues() {
+  kafka::Partitions all;
+  for (const Queue& queue : queues_) all.insert(queue.partition);
+  HW_TRY(checked(consumer_.assign(all)));
+  for (Queue& queue : queues_) {
+    HW_TRY(checked(consumer_.seek_to(queue.partition, {queue.topic_id, queue.fetched})));
+    queue.is_paused = false;
+  }
+  return checked(consumer_.resume(all));
+}
+
+// Everything in a new partition was written after the query's start.
+SqlResult<void> TopicReader::add_partitions() {
+  for (const auto& [topic, count] : std::exchange(grown_, {})) {
+    for (const kafka::Partition& partition : all_partitions(topic, count)) {
+      if (indexes_.contains(partition)) continue;
+      const Queue& first = queues_[indexes_.at({topic, 0})];
+      add_queue({.partition = partition, .timestamp = first.timestamp, .topic_id = first.topic_id});
+    }
+  }
+  HW_TRY(assign_queues());
+  return refresh_ends();
+}
+
+// A result has no place for a warning, so a gap ends the query.
+kafka::Result<void> TopicReader::on_topic_event(const kafka::TopicEvent& event) {
+  using Kind = kafka::TopicEvent::Kind;
+  if (event.kind == Kind::partitions_added) {
+    if (mode_ != Mode::bounded) grown_[event.partition.topic] = event.partition_count;
+    return {};
+  }
+  if (event.kind == Kind::records_removed && queues_[indexes_.at(event.partition)].is_at_beginning) return {};
+  return std::unexpected(kafka::Error{.kind = kafka::Error::Kind::refused, .text = event.text});
 }
 
 // For a queue that is not in fronts_.
@@ -64,7 +105,8 @@ void TopicReader::classify(std::size_t index) {
   fronts_.emplace(queue.timestamp ? queue.timestamp(front) : front.timestamp, index);
 }
 
-SqlResult<void> TopicReader::fetch() {
+// Returns whether there were records.
+SqlResult<bool> TopicReader::fetch() {
   const std::size_t limit = std::clamp<std::size_t>(queued_bytes / (queues_.size() + 1), 64 << 10, 4 << 20);
   for (Queue& queue : queues_) {
     // A partition resumes before its queue is empty, so that the merge seldom waits for a fetch.
@@ -73,7 +115,7 @@ SqlResult<void> TopicReader::fetch() {
     if (std::exchange(queue.is_paused, pauses) != pauses)
       HW_TRY(checked(pauses ? consumer_.pause({queue.partition}) : consumer_.resume({queue.partition})));
   }
-  auto polled = consumer_.poll(kafka::Milliseconds(behind_.empty() ? (fronts_.empty() ? 100 : 0) : 20));
+  auto polled = consumer_.poll(kafka::Milliseconds(0));
   HW_TRY(checked(polled));
   const auto records = std::make_shared<const kafka::Records>(std::move(*polled));
   std::size_t index = 0;
@@ -82,6 +124,7 @@ SqlResult<void> TopicReader::fetch() {
       index = indexes_.at({std::string(record.topic), record.partition});
     Queue& queue = queues_[index];
     queue.fetched = record.offset + 1;
+    queue.is_at_beginning = false;
     if (mode_ != Mode::bounded || record.offset < queue.end)
       queue.bytes += size_of(*queue.records.emplace_back(records, &record));
     if (queue.records.size() <= 1) classify(index);
@@ -91,7 +134,9 @@ SqlResult<void> TopicReader::fetch() {
     queues_[waiting].fetched = consumer_.position(queues_[waiting].partition).value_or(queues_[waiting].fetched);
     classify(waiting);
   }
-  return {};
+  if (grown_.empty()) return !records->empty();
+  HW_TRY(add_partitions());
+  return true;
 }
 
 SqlResult<void> TopicReader::refresh_ends() {
@@ -106,12 +151,16 @@ SqlResult<void> TopicReader::refresh_ends() {
   return {};
 }
 
-SqlResult<void> TopicReader::read(const std::function<bool(const kafka::Received&)>& visit) {
-  HW_TRY(fetch());
+SqlResult<bool> TopicReader::read(const std::function<bool(const kafka::Received&)>& visit) {
+  HW_ASSIGN(const bool has_fetched, fetch());
+  const bool has_next = behind_.empty() && !fronts_.empty();
   while (behind_.empty() && !fronts_.empty()) {
     const std::size_t index = fronts_.begin()->second;
     Queue& queue = queues_[index];
-    if (mode_ == Mode::merge && queues_.size() > 1 && queue.records.front()->offset >= queue.end) return refresh_ends();
+    if (mode_ == Mode::merge && queues_.size() > 1 && queue.records.front()->offset >= queue.end) {
+      HW_TRY(refresh_ends());
+      break;
+    }
     const bool continues = visit(*queue.records.front());
     fronts_.erase(fronts_.begin());
     queue.bytes -= size_of(*queue.records.front());
@@ -119,7 +168,7 @@ SqlResult<void> TopicReader::read(const std::function<bool(const kafka::Received
     classify(index);
     if (!continues) break;
   }
-  return {};
+  return has_fetched || has_next;
 }
 
 }  // namespace highwater::sql

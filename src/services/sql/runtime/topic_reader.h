@@ -1,4 +1,5 @@
-// Reads all partitions of some topics without a group, and merges them by timestamp. For one thread.
+// Reads all partitions of some topics without a group, and merges them by timestamp. It follows new partitions, and
+// fails if records are missing or a topic is replaced. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -26,10 +27,13 @@ class TopicReader {
   };
 
   // Of records with equal timestamps, those of an earlier input come first.
-  static SqlResult<TopicReader> open(Clients& clients, const std::vector<Input>& inputs, Mode mode);
+  static SqlResult<std::unique_ptr<TopicReader>> open(Clients& clients, const std::vector<Input>& inputs, Mode mode);
+  TopicReader(const TopicReader&) = delete;
+  TopicReader& operator=(const TopicReader&) = delete;
 
-  // Waits briefly, and visits the next records until `visit` returns false.
-  SqlResult<void> read(const std::function<bool(const kafka::Received&)>& visit);
+  // Visits the records that have arrived, until `visit` returns false. Returns whether to call it again before `ready`.
+  SqlResult<bool> read(const std::function<bool(const kafka::Received&)>& visit);
+  void on_ready(std::function<void()> ready) { consumer_.on_ready(std::move(ready)); }
   bool is_complete() const { return mode_ == Mode::bounded && behind_.empty() && fronts_.empty(); }
 
  private:
@@ -40,12 +44,18 @@ class TopicReader {
     std::int64_t fetched = 0;
     std::int64_t end = 0;
     std::size_t bytes = 0;
+    std::string topic_id = {};
+    bool is_at_beginning = false;  // and has read nothing, so it has no gap if the beginning moves
     bool is_paused = false;
   };
 
   TopicReader(kafka::Consumer consumer, Mode mode) : consumer_(std::move(consumer)), mode_(mode) {}
-  SqlResult<void> add_input(const Input& input, const kafka::Partitions& partitions);
-  SqlResult<void> fetch();
+  SqlResult<void> add_input(Clients& clients, const Input& input);
+  void add_queue(Queue queue);
+  SqlResult<void> assign_queues();
+  SqlResult<void> add_partitions();
+  kafka::Result<void> on_topic_event(const kafka::TopicEvent& event);
+  SqlResult<bool> fetch();
   SqlResult<void> refresh_ends();
   void classify(std::size_t index);
 
@@ -54,7 +64,23 @@ class TopicReader {
   std::vector<Queue> queues_;
   std::map<kafka::Partition, std::size_t> indexes_;
   std::set<std::pair<std::int64_t, std::size_t>> fronts_;  // the first timestamp of each queue that has records
+  std::map<std::string, std::int32_t> grown_;              // the new partition counts of topics, during a poll
   std::set<std::size_t> behind_;                           // empty queues whose partitions have more records
 };
+
+// A query that turns the records of a reader into rows, without waiting for them.
+class StreamedQuery {
+ public:
+  explicit StreamedQuery(std::unique_ptr<TopicReader> reader) : reader_(std::move(reader)) {}
+  virtual ~StreamedQuery() = default;
+
+  // Returns as TopicReader::read().
+  virtual SqlResult<bool> step() = 0;
+  TopicReader& reader() { return *reader_; }
+
+ private:
+  std::unique_ptr<TopicReader> reader_;
+};
+using StreamedQueryPtr = std::unique_ptr<StreamedQuery>;
 
 }  // namespace highwater::sql

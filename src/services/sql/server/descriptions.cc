@@ -80,6 +80,21 @@ SqlResult<std::string> topology_text(const PersistentQuery& query, const Registr
   return description->text();
 }
 
+void add_health(const PersistentQuery& query, const QueryReport& report, Json& json) {
+  const auto time_json = [](const std::optional<WallTime>& time) { return time ? Json(time->ms) : Json(); };
+  json.add("phase", query.target && !query.id.empty() ? Json(phase_name(report)) : Json());
+  json.add("holdReason", text_or_null(report.hold_reason));
+  json.add("lastError", text_or_null(report.life.last_error));
+  json.add("lastErrorTime", time_json(report.life.last_error_time));
+  json.add("lastProgressTime", time_json(report.life.last_progress_time));
+  Json& errors = json.add("queryErrors", Json::array());
+  for (const QueryMessage& error : report.errors)
+    errors.push(Json::object({{"timestamp", error.time_ms}, {"errorMessage", error.text}, {"type", "UNKNOWN"}}));
+  Json& warnings = json.add("queryWarnings", Json::array());
+  for (const QueryMessage& warning : report.warnings)
+    warnings.push(Json::object({{"timestamp", warning.time_ms}, {"message", warning.text}}));
+}
+
 SqlResult<Json> query_description(const Session& session, const PersistentQuery& query) {
   const ServerSettings& settings = session.backend.settings;
   const QueryReport report = report_of(session, query);
@@ -103,9 +118,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   for (const auto& [alias, source] : query.plan->analysis.sources) sources.push(source->name);
   Json& properties = json.add("overriddenProperties", Json::object());
   for (const auto& [name, value] : query.properties) properties.add(name, value);
-  Json& errors = json.add("queryErrors", Json::array());
-  for (const QueryFailure& failure : report.failures)
-    errors.push(Json::object({{"timestamp", failure.time_ms}, {"errorMessage", failure.text}, {"type", "UNKNOWN"}}));
+  add_health(query, report, json);
   return json;
 }
 

@@ -9,6 +9,14 @@ namespace highwater::sql {
 void OpenQuery::close() {
   is_closed = true;
   if (!exchange->is_writable()) exchange->abort();  // its thread is waiting for the client
+  const std::lock_guard lock(mutex_);
+  if (wake_) wake_();
+}
+
+void OpenQuery::on_close(const std::function<void()>& wake) {
+  exchange->on_close(wake);
+  const std::lock_guard lock(mutex_);
+  wake_ = wake;
 }
 
 SqlResult<void> OpenQueries::add(const OpenQueryPtr& open) {

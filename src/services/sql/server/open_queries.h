@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -24,6 +25,12 @@ struct OpenQuery {
   std::atomic<bool> is_closed = false;
 
   void close();
+  // Calls `wake` after close(), and when the exchange closes.
+  void on_close(const std::function<void()>& wake);
+
+ private:
+  std::mutex mutex_;
+  std::function<void()> wake_;
 };
 using OpenQueryPtr = std::shared_ptr<OpenQuery>;
 

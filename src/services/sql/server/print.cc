@@ -82,6 +82,34 @@ std::string row_time(std::int64_t timestamp) {
   return text + " Z";
 }
 
+class TopicPrinter final : public StreamedQuery {
+ public:
+  TopicPrinter(std::unique_ptr<TopicReader> reader, const RegistryPtr& registry, std::int64_t interval,
+               ResultWriter& writer)
+      : StreamedQuery(std::move(reader)),
+        keys_("Key", registry),
+        values_("Value", registry),
+        interval_(interval),
+        writer_(writer) {}
+
+  SqlResult<bool> step() override {
+    return reader().read([this](const kafka::Received& record) {
+      if (count_++ % interval_ != 0) return true;
+      const std::string key = keys_.text(record.key, writer_);
+      const std::string value = values_.text(record.value, writer_);
+      return writer_.add_line(fmt::format("rowtime: {}, key: {}, value: {}, partition: {}", row_time(record.timestamp),
+                                          key, value, record.partition));
+    });
+  }
+
+ private:
+  PartPrinter keys_;
+  PartPrinter values_;
+  std::int64_t interval_;
+  ResultWriter& writer_;
+  std::int64_t count_ = 0;
+};
+
 SqlResult<void> check_topic(const Session& session, const Statement& statement) {
   HW_TRY(require(*session.user, api::AclOperation::read, statement.name));
   kafka::Admin& admin = session.clients->admin();
@@ -94,25 +122,14 @@ SqlResult<void> check_topic(const Session& session, const Statement& statement) 
 
 }  // namespace
 
-SqlResult<void> print_topic(const Session& session, const Statement& statement, ResultWriter& writer) {
+SqlResult<StreamedQueryPtr> print_topic(const Session& session, const Statement& statement, ResultWriter& writer) {
   const std::int64_t interval = statement.interval.value_or(1);
   if (interval < 1) return invalid("INTERVAL must be at least 1.", statement.position);
   HW_TRY(check_topic(session, statement));
-  HW_ASSIGN(TopicReader reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
-                                                  TopicReader::Mode::follow));
+  HW_ASSIGN(auto reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
+                                           TopicReader::Mode::follow));
   HW_TRY(writer.start({}, ResultWriter::Delivery::streamed));
-  PartPrinter keys("Key", session.registry);
-  PartPrinter values("Value", session.registry);
-  std::int64_t count = 0;
-  const auto print = [&](const kafka::Received& record) {
-    if (count++ % interval != 0) return true;
-    const std::string key = keys.text(record.key, writer);
-    const std::string value = values.text(record.value, writer);
-    return writer.add_line(fmt::format("rowtime: {}, key: {}, value: {}, partition: {}", row_time(record.timestamp),
-                                       key, value, record.partition));
-  };
-  while (writer.tick()) HW_TRY(reader.read(print));
-  return {};
+  return std::make_unique<TopicPrinter>(std::move(reader), session.registry, interval, writer);
 }
 
 }  // namespace highwater::sql

@@ -6,6 +6,7 @@
 
 namespace highwater::sql {
 
-SqlResult<void> print_topic(const Session& session, const Statement& statement, ResultWriter& writer);
+// The writer must outlive the result.
+SqlResult<StreamedQueryPtr> print_topic(const Session& session, const Statement& statement, ResultWriter& writer);
 
 }  // namespace highwater::sql

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 
 #include "foundation/crypto/secrets.h"
 #include "services/sql/runtime/pull_query.h"
@@ -63,7 +64,9 @@ class QueryRequest {
   }
   QueryRequest(const QueryRequest&) = delete;
   QueryRequest& operator=(const QueryRequest&) = delete;
-  ~QueryRequest() { backend_.open_queries.remove(*open_); }
+  ~QueryRequest() {
+    if (open_) backend_.open_queries.remove(*open_);
+  }
 
   // An error has not been sent yet.
   SqlResult<void> run() {
@@ -96,19 +99,29 @@ class QueryRequest {
     return check_pull_clauses(*statement_.query);
   }
 
-  // Runs `work` unless too many queries are open.
+  // Runs `work` unless too many queries are open. If it returns a query, a task continues the response.
   SqlResult<void> respond(std::string_view prefix, std::optional<std::int64_t> limit,
-                          const std::function<SqlResult<void>(ResultWriter&)>& work) {
+                          const std::function<SqlResult<StreamedQueryPtr>(ResultWriter&)>& work) {
     open_->query.id = new_query_id(prefix);
     if (const auto added = backend_.open_queries.add(open_); !added) {
       session_.exchange->respond(generic_error(added.error()));
       return {};
     }
-    ResultWriter writer(*open_, format_, limit);
-    const SqlResult<void> result = work(writer);
-    backend_.open_queries.remove(*open_);
-    if (!result) audit(session_, statement_, &result.error());
-    writer.finish(result);
+    auto writer = std::make_unique<ResultWriter>(*open_, format_, limit);
+    SqlResult<StreamedQueryPtr> query = work(*writer);
+    const auto on_end = [](const Session& session, const Statement& statement, const OpenQuery& open,
+                           const SqlResult<void>& result) {
+      session.backend.open_queries.remove(open);
+      if (!result) audit(session, statement, &result.error());
+    };
+    if (query && *query) {
+      auto on_task_end = std::bind_front(on_end, session_, statement_, std::cref(*open_));
+      backend_.streamed_results.add({std::move(open_), std::move(writer), std::move(*query), std::move(on_task_end)});
+      return {};
+    }
+    const SqlResult<void> result = query ? SqlResult<void>() : std::unexpected(query.error());
+    on_end(session_, statement_, *open_, result);
+    writer->finish(result);
     return {};
   }
 
@@ -123,14 +136,14 @@ class QueryRequest {
     HW_TRY(session_.rights().to_read(*plan));
     if (!open_->is_pull) open_->query.plan = plan;
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
-    return respond(prefix, statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<void> {
+    return respond(prefix, statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
-      HW_ASSIGN(TopicReader reader, open_sources(*plan, properties_, *session_.clients, registry));
+      HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
       Columns columns = plan->columns;
       for (Column& column : columns) column.role = ColumnRole::value;
       HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, key_column_header(*plan)));
       const ExecutionContext context{registry, backend_.processing_log.for_query(open_->query.id)};
-      return run_push_query(*plan, reader, context, backend_.push_state, writer);
+      return start_push_query(plan, std::move(reader), context, backend_.push_state, writer);
     });
   }
 
@@ -146,13 +159,17 @@ class QueryRequest {
                       quote_identifier(table.name)),
           statement_.query->from.position);
     }
-    return respond("PULL", statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<void> {
+    return respond("PULL", statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const PullQuery query{plan, *source, is_enabled(properties_, "ksql.query.pull.enable.standby.reads"),
                             backend_.processing_log.for_query(open_->query.id)};
       HW_TRY(writer.start(plan.columns, ResultWriter::Delivery::buffered));
-      if (is_forwarded()) return pull_locally(query, writer);
+      if (is_forwarded()) {
+        HW_TRY(pull_locally(query, writer));
+        return nullptr;
+      }
       const Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
-      return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, writer);
+      HW_TRY(run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, writer));
+      return nullptr;
     });
   }
 
@@ -183,7 +200,7 @@ class QueryRequest {
   const Json& body_;
   ResultFormat format_;
   Properties properties_;
-  OpenQueryPtr open_ = std::make_shared<OpenQuery>();
+  OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "services/sql/server/result_writer.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -142,13 +143,18 @@ bool ResultWriter::tick() {
   return (!flushes || buffer_.empty() || flush()) && continues() && !open_.exchange->is_closed();
 }
 
+kafka::Milliseconds ResultWriter::until_next_tick() const {
+  return is_wrapped() ? std::max(keep_alive_.remaining(), kafka::Milliseconds(1)) : kafka::Task::until_woken;
+}
+
 bool ResultWriter::flush() {
   http::Exchange& exchange = *open_.exchange;
   if (!std::exchange(has_begun_, true)) exchange.begin({200, std::string(format_.content_type), "", headers_});
   const bool is_written = exchange.write(buffer_);
   buffer_.clear();
   keep_alive_ = Deadline(kafka::Milliseconds(1000));
-  if (is_written && (open_.is_closed || exchange.wait_writable())) return true;
+  if (is_written && (open_.is_closed || exchange.is_writable())) return true;
+  if (const kafka::BlockingScope blocking; is_written && exchange.wait_writable()) return true;
   open_.is_closed = true;
   return false;
 }
@@ -159,6 +165,7 @@ void ResultWriter::finish(const SqlResult<void>& result) {
   // Without a final message, the client could not tell a closed result from a complete one.
   if (!error_ && open_.is_closed && !is_streamed_) error_ = invalid("The query was closed.").error();
   if (error_ && !has_begun_) return exchange.respond(statement_error(*error_, open_.query.statement));
+  if (error_ && format_.items == Items::text) exchange.write(buffer_ + "Error: " + error_->message() + '\n');
   if (error_ && (format_.items == Items::internal || format_.items == Items::text)) return exchange.abort();
   if (error_) {
     begin_item();

@@ -46,6 +46,8 @@ class ResultWriter final : public RowSink {
   bool add_line(std::string_view line);
   void add_note(std::string_view line) { buffer_.append(line) += '\n'; }
   bool tick() override;
+  // Of a streamed result without rows.
+  kafka::Milliseconds until_next_tick() const;
   void finish(const SqlResult<void>& result);
 
  private:

@@ -70,6 +70,7 @@ class SqlService final : public services::Service {
     backend_.owners.stop();
     backend_.queries.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
+    backend_.streamed_results.stop();
   }
 
  private:

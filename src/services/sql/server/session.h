@@ -8,6 +8,7 @@
 #include "services/sql/server/owners.h"
 #include "services/sql/server/registry_access.h"
 #include "services/sql/server/rights.h"
+#include "services/sql/server/streamed_results.h"
 #include "services/sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -28,6 +29,7 @@ struct Backend {
   PersistentQueries queries;
   OpenQueries open_queries;
   StateBudget push_state;
+  StreamedResults streamed_results{settings.runtime};
 };
 
 struct Session {

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "foundation/base/utf8.h"
+#include "services/datetime/calendar.h"
 #include "services/sql/shell/table_text.h"
 
 namespace highwater::sql {
@@ -34,13 +35,20 @@ std::string plain(const Json& value) {
   return text;
 }
 
+// Times of events are sent as milliseconds since 1970.
+std::string member_text(const Json& object, std::string_view member) {
+  const std::optional<std::int64_t> number = object[member].as_int();
+  const bool is_time = number && (member == "timestamp" || member.ends_with("Time"));
+  return is_time ? datetime::format_iso_timestamp(*number) + "Z" : plain(object[member]);
+}
+
 std::string table(const Json& list, std::initializer_list<Heading> headings) {
   Cells header;
   for (const Heading& heading : headings) header.emplace_back(heading.title);
   TableText text(header);
   for (const Json& item : list.items()) {
     Cells row;
-    for (const Heading& heading : headings) row.push_back(plain(item[heading.member]));
+    for (const Heading& heading : headings) row.push_back(member_text(item, heading.member));
     text.add(std::move(row));
   }
   return text.take();
@@ -49,7 +57,7 @@ std::string table(const Json& list, std::initializer_list<Heading> headings) {
 std::string facts(const Json& object, std::initializer_list<Heading> headings) {
   std::string text;
   for (const Heading& heading : headings)
-    if (const std::string value = plain(object[heading.member]); !value.empty())
+    if (const std::string value = member_text(object, heading.member); !value.empty())
       text += fmt::format("{:<13}: {}\n", heading.title, value);
   return text;
 }
@@ -135,6 +143,10 @@ std::string query_text(const Json& query) {
   return facts(query, {{"ID", "id"},
                        {"Type", "queryType"},
                        {"Status", "state"},
+                       {"Phase", "phase"},
+                       {"Held because", "holdReason"},
+                       {"Last progress", "lastProgressTime"},
+                       {"Last error", "lastError"},
                        {"Creator", "creator"},
                        {"Sources", "sources"},
                        {"Sinks", "sinks"}}) +
@@ -143,7 +155,9 @@ std::string query_text(const Json& query) {
          section("Execution plan", query["executionPlan"], block(query["executionPlan"].text())) +
          section("Processing topology", query["topology"], block(query["topology"].text())) +
          section("Errors", query["queryErrors"],
-                 table(query["queryErrors"], {{"Time", "timestamp"}, {"Error", "errorMessage"}}));
+                 table(query["queryErrors"], {{"Time", "timestamp"}, {"Error", "errorMessage"}})) +
+         section("Warnings", query["queryWarnings"],
+                 table(query["queryWarnings"], {{"Time", "timestamp"}, {"Warning", "message"}}));
 }
 
 std::string each(const Json& list, std::string (*text_of)(const Json&)) {
