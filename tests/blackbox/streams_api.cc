@@ -1,6 +1,7 @@
 // The streams runtime against the broker at $SERVERS, with state below $FOLDER. streams_test.py runs it.
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -225,6 +226,61 @@ TEST_CASE("a global table is complete before the first record and survives a res
     must(application.close());
     CHECK(application.status().consumed == consumed);
   }
+}
+
+TEST_CASE("a global table follows its topic when that is recreated") {
+  Job job("reloaded", 1);
+  Scenario{.name = "global", .variant = "left", .prefix = "reloaded."}.build(job.topology);
+  must(job.producer.deliver({"reloaded.right", "a", "old"}));
+  const Application application = job.start("a");
+  await_consumed(application, 1);
+  must(job.admin.delete_topic("reloaded.right"));
+  eventually([&] { return application.status().error.value_or(Error{}).text.contains("reloaded.right"); });
+  must(job.admin.create_topic({"reloaded.right", 2}));
+  must(must(kafka::Producer::open(job.client)).deliver({"reloaded.right", "b", "new"}));
+  await_consumed(application, 2);
+  for (const char* value : {"a1", "b1"}) must(job.producer.deliver({"reloaded.left", "k", value}));
+  kafka::Consumer output = job.output();
+  std::vector<Text> joined;
+  eventually([&] {
+    for (const kafka::Received& record : must(output.poll({}))) joined.emplace_back(record.value.value_or(""));
+    return joined.size() == 2;
+  });
+  CHECK((!joined[0].contains("old") && joined[1] == "b1+new"));
+}
+
+TEST_CASE("applications share a runtime, and an idle one still punctuates") {
+  const kafka::Runtime runtime = must(kafka::Runtime::open({.event_loops = 1, .active_threads = 1}));
+  Job ticking("ticking", 1), counting("counting", 1);
+  std::atomic<int> ticks = 0;
+  ticking.topology.stream<Text, Text>("ticking.left").process<Text, Text>([&](Context<Text, Text> context) {
+    context.schedule(Milliseconds(10), Clock::wall_clock, [&](std::int64_t) { ++ticks; });
+    return [](const Record<Text, Text>&) {};
+  });
+  counting.count_keys();
+  const Application first = ticking.start("a", {}, {.runtime = runtime});
+  const Application second = counting.start("a", {}, {.runtime = runtime});
+  counting.send_keys(3);
+  eventually([&] { return ticks > 20 && total(second) == 3 && second.status().last_progress_time; });
+  // A consumer and a producer each.
+  eventually([&] { return runtime.counters().clients == 4; });
+  CHECK(runtime.counters().tasks == 2);
+}
+
+TEST_CASE("an idle application gives up its cache when another needs the memory") {
+  const auto memory = create_memory_pool(4 << 20, 1 << 20);
+  Job idle("idle", 1), busy("busy", 1);
+  idle.count_keys();
+  busy.count_keys();
+  const Config no_deadlines{{"state.checkpoint.interval.ms", "3600000"}, {"repartition.purge.interval.ms", "3600000"}};
+  const Application first = idle.start("a", no_deadlines, {.memory = memory});
+  for (int keys = 1'000; first.status().cache_bytes < 5 << 19; keys += 1'000) {
+    for (int key = keys; key < keys + 1'000; ++key) must(idle.producer.send({"idle.left", std::to_string(key), "x"}));
+    await_consumed(first, static_cast<std::uint64_t>(keys));
+  }
+  const Application second = busy.start("a", {}, {.memory = memory});
+  busy.send_keys(20'000);
+  eventually([&] { return first.status().cache_bytes <= 2 << 20; });
 }
 
 TEST_CASE("an undecodable record stops the application unless the handler skips it") {

@@ -90,6 +90,31 @@ TEST_CASE("a store equals a map through commits, evictions and crashes") {
   std::filesystem::remove_all(folder);
 }
 
+TEST_CASE("a closed database opens again, and is invalid if its directory is gone") {
+  std::string folder = std::filesystem::temp_directory_path() / "highwater_store_XXXXXX";
+  REQUIRE(::mkdtemp(folder.data()) != nullptr);
+  const StoreDefinition definition{.name = "store", .format = raw_format()};
+  const auto storage = DiskStorage::open(folder, "identity", create_block_cache(1 << 20)).value();
+  std::optional<Error> error;
+  Store written(definition, storage.get(), error);
+  written.put("key", {}, "value", 0);
+  written.log_changes([](std::string_view, NullableBytes) {});
+  written.log_progress([](std::string_view, NullableBytes) {}, "positions");
+  written.set_offset(2);
+  written.save();
+  REQUIRE(storage->flush().has_value());
+  storage->close_if_unused();
+  CHECK(!storage->is_open());
+  Store read(definition, storage.get(), error);
+  CHECK(read.inputs() == "positions");
+  storage->close_if_unused();
+  CHECK(storage->is_open());
+  storage->close_if_unused();
+  std::filesystem::remove_all(folder);
+  CHECK(read.find("key", {}) == nullptr);
+  CHECK((error && storage->is_invalid()));
+}
+
 TEST_CASE("assignments are complete, balanced and stable, with standbys on other processes") {
   std::mt19937 random(1);
   for (int round = 0; round < 100; ++round) {

@@ -1,0 +1,120 @@
+#include "streams/runtime/positions.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <random>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "streams/runtime/interval_timer.h"
+
+namespace highwater::streams {
+namespace {
+
+const kafka::Partition only{"topic", 0};
+
+Result<InputStart> start_of(const InputFacts& input) {
+  return choose_starts({&input, 1}).transform([&](const auto& starts) { return starts.at(input.partition); });
+}
+
+// One partition, its group's offset, and a task whose changelog has its position.
+struct World {
+  std::int64_t incarnation = 0;
+  std::int64_t end = 3;
+  std::optional<std::int64_t> committed;
+  std::optional<kafka::Position> logged;
+  bool has_unreported_fault = false;
+  std::set<std::pair<std::int64_t, std::int64_t>> processed;
+
+  void recreate(bool keeps_late_commit) {
+    has_unreported_fault = logged.has_value();
+    ++incarnation;
+    end = 0;
+    if (!keeps_late_commit || committed == 0) committed.reset();
+  }
+
+  void run() {
+    const std::string id = std::to_string(incarnation);
+    const InputStart start = start_of({.partition = only,
+                                       .topic_id = id,
+                                       .is_new = incarnation > 0,
+                                       .is_stateful = true,
+                                       .committed = committed,
+                                       .remembered = logged,
+                                       .configured = kafka::Position{"0", 3}})
+                                 .value();
+    if (std::exchange(has_unreported_fault, false)) REQUIRE(!start.warning.empty());
+    for (std::int64_t offset = std::max<std::int64_t>(start.offset.value_or(end), 0); offset < end; ++offset)
+      REQUIRE(processed.emplace(incarnation, offset).second);
+    for (std::int64_t offset = incarnation == 0 ? 3 : 0; offset < end; ++offset)
+      REQUIRE(processed.contains({incarnation, offset}));
+    REQUIRE(!processed.contains({0, 2}));
+    committed = end;
+    logged = {id, end};
+  }
+};
+
+TEST_CASE("a stateful task reads each record once through recreated topics and lost offsets") {
+  for (unsigned seed = 0; seed < 200; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    World world;
+    for (int step = 0; step < 60; ++step) {
+      const auto action = random() % 8;
+      if (action < 3) {
+        world.end += static_cast<std::int64_t>(random() % 4);
+      } else if (action == 3) {
+        world.recreate(random() % 2 == 0);
+      } else if (action == 4) {
+        world.committed.reset();
+        world.has_unreported_fault = world.logged.has_value();
+      } else {
+        world.run();
+      }
+    }
+  }
+}
+
+TEST_CASE("a start that nothing determines needs repair") {
+  const InputFacts lost{
+      .partition = {"internal", 0}, .topic_id = "a", .is_stateful = true, .remembered = kafka::Position{"a", 4}};
+  const InputFacts unknown[] = {lost, {.partition = only, .topic_id = "b"}};
+  CHECK(needs_repair(choose_starts(unknown).error()));
+  CHECK(needs_repair(start_of({.partition = only, .is_stateful = true, .has_state_without_positions = true}).error()));
+  InputFacts repartition{
+      .partition = only, .topic_id = "b", .is_internal = true, .remembered = kafka::Position{"a", 4}};
+  CHECK(needs_repair(start_of(repartition).error()));
+  repartition.committed = 0;
+  CHECK(start_of(repartition).value().offset == 0);
+}
+
+TEST_CASE("only the first start follows auto.offset.reset or an offset without a topic id") {
+  CHECK(!start_of({.partition = only}).value().offset);
+  CHECK(start_of({.partition = only, .is_new = true}).value().offset == kafka::earliest);
+  InputFacts configured{.partition = only, .topic_id = "a", .configured = kafka::Position{"", 7}};
+  CHECK(start_of(configured).value().offset == 7);
+  configured.is_new = true;
+  CHECK(start_of(configured).value().offset == kafka::earliest);
+}
+
+TEST_CASE("truncated positions are refused") {
+  const Positions positions{{only, {"id", 7}}, {{"other", 3}, {"", 0}}};
+  const std::string bytes = encode_positions(positions);
+  CHECK(decode_positions(bytes) == positions);
+  for (std::size_t size = 0; size < bytes.size(); ++size) CHECK(!decode_positions(bytes.substr(0, size)));
+}
+
+TEST_CASE("an interval timer has a deadline only while it is armed, and keeps its phase") {
+  IntervalTimer timer(100, 1'000);
+  CHECK(!timer.is_due(5'000));
+  timer.arm(5'030);
+  timer.arm(5'150);
+  CHECK(timer.due() == 5'100);
+  timer.reset(5'160);
+  CHECK(!timer.due());
+}
+
+}  // namespace
+}  // namespace highwater::streams
