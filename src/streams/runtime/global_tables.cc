@@ -25,7 +25,7 @@ class GlobalUpdater final : public Job, public TaskHost {
     runner_.set_obstacle(has_records ? std::nullopt : consumer_->trouble());
     if (has_records) return kafka::Task::at_once;
     const std::optional<std::int64_t> due = save_timer_.due();
-    return due ? Milliseconds(std::max<std::int64_t>(*due - monotonic_ms(), 0)) : kafka::Task::until_woken;
+    return due ? Milliseconds(std::clamp<std::int64_t>(*due - monotonic_ms(), 0, INT32_MAX)) : kafka::Task::until_woken;
   }
 
   Result<void> finish() override { return consumer_ ? save() : Result<void>(); }

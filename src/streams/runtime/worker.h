@@ -45,7 +45,9 @@ class Worker final : public Job {
     return result_.has_value();
   }
   bool ok() const { return result_.has_value(); }
-  void run_again_in(std::int64_t ms) { delay_ = std::min(delay_, Milliseconds(std::max<std::int64_t>(ms, 0))); }
+  void run_again_in(std::int64_t ms) {
+    delay_ = std::min(delay_, Milliseconds(std::clamp<std::int64_t>(ms, 0, INT32_MAX)));
+  }
 
   // worker_tasks.cc: the life cycle of tasks
   void connect();
