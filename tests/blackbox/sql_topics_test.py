@@ -147,10 +147,10 @@ class WhileRunning(TopicsTest):
         pushed, _ = self.follow("SELECT v FROM pushed EMIT CHANGES;")
         printed = self.enterContext(self.sql.open("POST", "/query", {"ksql": "PRINT pushed;"}))
         self.recreate("pushed")
-        self.assertRegex(json.load(pushed)["message"], "pushed.*(deleted|recreated)")
+        self.assertRegex(json.load(pushed)["message"], "pushed.*deleted")
         with self.assertRaises(http.client.IncompleteRead) as aborted:
             printed.read()
-        self.assertRegex(aborted.exception.partial.decode(), "^Error: .*pushed.*(deleted|recreated)")
+        self.assertRegex(aborted.exception.partial.decode(), "^Error: .*pushed.*deleted")
         # The client does not read, so the pull query falls behind the removal.
         self.insert("trimmed", [("a" * 100_000, n) for n in range(300)])
         pulled, _ = self.follow("SELECT k FROM trimmed;")

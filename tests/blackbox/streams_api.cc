@@ -249,6 +249,23 @@ TEST_CASE("a global table follows its topic when that is recreated") {
   CHECK((!joined[0].contains("old") && joined[1] == "b1+new"));
 }
 
+TEST_CASE("auto.offset.reset decides only the first start") {
+  Job job("reset", 1);
+  job.count_keys();
+  must(job.producer.deliver({.topic = "reset.left", .key = "old", .value = "x", .timestamp = 1}));
+  job.send_keys(2);
+  Application first = job.start("a", {{"auto.offset.reset", "by_duration:PT1H"}});
+  await_consumed(first, 2);
+  must(first.close());
+  must(job.admin.delete_group("reset"));
+  job.send_keys(3);
+  std::atomic<int> warnings = 0;
+  const Application second =
+      job.start("b", {{"auto.offset.reset", "latest"}}, {.on_warning = [&](const Text&) { ++warnings; }});
+  await_consumed(second, 3);
+  CHECK((total(second) == 5 && warnings == 1));
+}
+
 TEST_CASE("applications share a runtime, and an idle one still punctuates") {
   const kafka::Runtime runtime = must(kafka::Runtime::open({.event_loops = 1, .active_threads = 1}));
   Job ticking("ticking", 1), counting("counting", 1);

@@ -118,8 +118,10 @@ void Worker::refresh_positions() {
   for (const auto& [partition, entry] : active_inputs_) {
     if (!ok()) return;
     if (partition.topic == replaced_topic_) continue;
-    if (const Result<std::int64_t> position = consumer_->position(partition); ok(position))
-      entry.second->fetched = *position;
+    const Result<std::int64_t> position = consumer_->position(partition);
+    // A start that was left to auto.offset.reset is known, or fails, only in a later poll.
+    if (!position && entry.second->fetched < 0) continue;
+    if (ok(position)) entry.second->fetched = *position;
     has_uncommitted_work_ |= entry.second->position() != entry.second->committed;
   }
 }
@@ -139,6 +141,7 @@ void Worker::commit() {
   kafka::Offsets offsets;
   Positions positions;
   for (const auto& [partition, entry] : active_inputs_) {
+    if (entry.second->position() < 0) continue;
     positions[partition] = {entry.second->topic_id, entry.second->position()};
     if (partition.topic != replaced_topic_) offsets[partition] = entry.second->position();
   }
