@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "foundation/base/try.h"
 #include "streams/runtime/interval_timer.h"
 
 namespace highwater::streams {
@@ -16,7 +17,8 @@ namespace {
 const kafka::Partition only{"topic", 0};
 
 Result<InputStart> start_of(const InputFacts& input) {
-  return choose_starts({&input, 1}).transform([&](const auto& starts) { return starts.at(input.partition); });
+  HW_ASSIGN(const auto starts, choose_starts({&input, 1}));
+  return starts.at(input.partition);
 }
 
 // One partition, its group's offset, and a task whose changelog has its position.
