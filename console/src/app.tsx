@@ -1,6 +1,6 @@
 // The shell: login, sidebar, keyboard shortcuts, and the view of the current URL.
 import { Component, Fragment, ReactNode, useEffect, useState } from "react";
-import { api, Session, SessionContext, useResource } from "./api";
+import { Session, SessionContext, useResource } from "./api";
 import { Toasts } from "./components/dialog";
 import { Icon, Logo } from "./components/icon";
 import { Empty, Loaded, Page } from "./components/page";
@@ -8,7 +8,7 @@ import { Palette } from "./components/palette";
 import { Link, match, usePath } from "./router";
 import { Route, routes } from "./routes";
 import { toggleTheme, useTheme } from "./theme";
-import { Login } from "./views/login";
+import { Login, logOut } from "./views/login";
 
 export function App() {
   const session = useResource<Session>("/api/session", 60_000);
@@ -23,7 +23,7 @@ export function App() {
   if (!session.data) return <Loaded resource={session}>{() => null}</Loaded>;
   return (
     <SessionContext.Provider value={session.data}>
-      <Shell session={session.data} onLogout={() => api("POST", "/api/logout").finally(session.reload)} />
+      <Shell session={session.data} onLogout={() => logOut().finally(session.reload)} />
     </SessionContext.Provider>
   );
 }

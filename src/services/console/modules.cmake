@@ -1,3 +1,6 @@
+highwater_room(services/console/oidc DEPS http machines/sasl)
+highwater_parser_tests(services/console/oidc)
+
 # The web pages in console/ are bundled by esbuild from Debian's packages and compiled into the service.
 find_program(ESBUILD esbuild REQUIRED)
 file(GLOB_RECURSE console_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/console/src/*)
@@ -7,5 +10,5 @@ add_custom_command(OUTPUT ${console_assets}
   DEPENDS ${console_sources} ${CMAKE_SOURCE_DIR}/console/bundle.py
   COMMENT "Bundling the console")
 
-highwater_room(services/console DEPS services/frame serde/registry GENERATED ${console_assets})
+highwater_room(services/console DEPS services/console/oidc services/frame serde/registry GENERATED ${console_assets})
 highwater_verb(service console services/console)

@@ -36,7 +36,7 @@ std::shared_ptr<serde::Registry> Registries::of(const Caller& caller) {
   const std::lock_guard lock(mutex_);
   if (const auto found = clients_.find(caller.user->id()); found != clients_.end()) return found->second;
   if (clients_.size() >= registry_clients_max) clients_.clear();
-  const std::string& authorization = caller.user->is_anonymous() ? own_authorization_ : caller.authorization;
+  const std::string& authorization = caller.authorization.empty() ? own_authorization_ : caller.authorization;
   return clients_[caller.user->id()] =
              serde::Registry::open(with_credentials(config_, authorization)).value_or(nullptr);
 }

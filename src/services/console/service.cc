@@ -4,6 +4,7 @@
 #include "services/console/api.h"
 #include "services/console/assets.h"
 #include "services/console/balancing.h"
+#include "services/console/oidc_settings.h"
 #include "services/console/record_routes.h"
 #include "services/console/traffic.h"
 #include "services/console/upstream.h"
@@ -113,7 +114,8 @@ ServiceSpec console_service() {
           .create = [](Context& context) -> Result<std::unique_ptr<Service>> {
             return std::make_unique<console::Console>(context);
           },
-          .dev_settings = console::console_dev_settings};
+          .dev_settings = console::console_dev_settings,
+          .has_own_login = console::has_oidc_login};
 }
 
 }  // namespace highwater::services

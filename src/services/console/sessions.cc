@@ -2,14 +2,20 @@
 
 #include <fmt/core.h>
 
+#include <utility>
+
+#include "foundation/base/try.h"
 #include "foundation/crypto/base64.h"
 #include "foundation/crypto/secrets.h"
 #include "http/url.h"
 #include "io/linux/clock.h"
 #include "services/console/input.h"
+#include "services/console/oidc_login.h"
 
 namespace highwater::console {
 namespace {
+
+using AuditOutcome = services::AuditEvent::Outcome;
 
 constexpr std::size_t sessions_max = 10'000;
 constexpr std::size_t sessions_per_user_max = 100;
@@ -22,21 +28,60 @@ std::string cookie_name(const http::Request& request) {
 
 std::string token_hash(std::string_view token) { return crypto::hash_of(crypto::Hash::sha_256, token); }
 
+std::string session_key(const http::Request& request) {
+  return token_hash(request.cookie(cookie_name(request)).value_or(""));
+}
+
+http::Response with_header(http::Response response, http::Field field) {
+  response.headers.push_back(std::move(field));
+  return response;
+}
+
 }  // namespace
 
 Sessions::Sessions(services::Context& context)
     : context_(context),
-      lifetime_(Duration::from_ms(context.settings().integer("highwater.console.session.ms", 12 * 3'600'000, 1000))) {}
+      lifetime_(Duration::from_ms(context.settings().integer("highwater.console.session.ms", 12 * 3'600'000, 1000))) {
+  context.set_session_lookup(
+      [this](const http::Request& request) { return find(request).value_or(Session{}).principal; });
+  http::Router& router = context.router();
+  router.add("GET", "/api/login", [this](const http::Request&) { return describe_login(); },
+             {.run = http::Run::loop, .access = http::Access::open});
+  auto settings = OidcSettings::read(context);
+  if (!settings) return;
+  oidc_ = std::make_unique<OidcLogin>(std::move(*settings), context.log());
+  const http::RouteOptions waits_for_provider{.run = http::Run::thread, .access = http::Access::open};
+  router.add("GET", OidcLogin::begin_path, std::bind_front(&Sessions::begin_oidc, this), waits_for_provider);
+  router.add("GET", OidcLogin::callback_path, std::bind_front(&Sessions::finish_oidc, this), waits_for_provider);
+}
+
+Sessions::~Sessions() = default;
 
 Result<Caller, http::Response> Sessions::identify(const http::Request& request) {
-  std::string authorization;
-  if (context_.requires_login()) {
-    authorization = stored_authorization(request);
-    if (authorization.empty()) authorization = request.header("Authorization").value_or("");
+  if (!context_.requires_login()) return identify_by_header(request, "");
+  auto session = find(request);
+  if (!session) return identify_by_header(request, std::string(request.header("Authorization").value_or("")));
+  if (session->grant) return identify_by_grant(request, *session->grant);
+  return identify_by_header(request, std::move(session->authorization));
+}
+
+Result<Caller, http::Response> Sessions::identify_by_header(const http::Request& request, std::string authorization) {
+  HW_ASSIGN(services::UserPtr user, context_.login(request, authorization));
+  return Caller{std::move(user), std::move(authorization)};
+}
+
+Result<Caller, http::Response> Sessions::identify_by_grant(const http::Request& request, OidcGrant& grant) {
+  const auto token = oidc_->access_token(grant);
+  if (!token && token.error().kind == OidcError::Kind::unavailable)
+    return refuse(502, "The login cannot be refreshed, because the OpenID provider is unavailable.");
+  if (!token) {
+    if (remove(request))
+      context_.audit(request, {"REFRESH LOGIN", "OpenID Connect: " + token.error().text, AuditOutcome::denied});
+    return refuse(401, "Unauthorized: the login at the OpenID provider has ended.");
   }
-  auto user = context_.login(authorization);
-  if (!user) return std::unexpected(std::move(user.error()));
-  return Caller{std::move(*user), std::move(authorization)};
+  if (!oidc_->settings().acts_as_console) return identify_by_header(request, "Bearer " + *token);
+  HW_ASSIGN(services::UserPtr user, context_.login_verified(request, grant.user_name()));
+  return Caller{std::move(user), ""};
 }
 
 std::function<bool()> Sessions::watch(const http::Request& request) {
@@ -44,8 +89,15 @@ std::function<bool()> Sessions::watch(const http::Request& request) {
     if (has_ended || io::read_monotonic() - checked_at < Duration::from_seconds(1)) return has_ended;
     const auto caller = identify(request);
     checked_at = io::read_monotonic();
-    return has_ended = !caller && caller.error().status == 401;
+    return has_ended = !caller && (caller.error().status == 401 || caller.error().status == 502);
   };
+}
+
+http::Response Sessions::describe_login() const {
+  const services::LoginMethods methods = context_.login_methods();
+  const Json url = oidc_ ? Json(oidc_->settings().external_url + std::string(OidcLogin::begin_path)) : Json();
+  const Json body = Json::object({{"passwords", methods.passwords}, {"tokens", methods.tokens}, {"oidc", url}});
+  return with_header(http::Response::json(200, body), {"Cache-Control", "no-store"});
 }
 
 http::Response Sessions::log_in(const http::Request& request) {
@@ -60,52 +112,101 @@ http::Response Sessions::log_in(const http::Request& request) {
     authorization = http::basic_authorization(name, input.text(body, "password"));
   }
   if (input.failed()) return input.error().error();
-  const auto user = context_.login(authorization);
+  const auto user = context_.login(request, authorization);
   if (!user) return user.error();
-  const std::string token = crypto::encode_base64url(crypto::secure_random(32));
-  if (!add(token, {(*user)->principal(), std::move(authorization), io::read_monotonic() + lifetime_}))
+  const auto cookie = add(request, {(*user)->principal(), std::move(authorization)});
+  if (!cookie)
     return http::json_error(503, fmt::format("The console has reached its limit of {} sessions.", sessions_max));
-  return with_cookie(request, token);
+  context_.audit(request, {"LOGIN", request.path()});
+  return with_header(http::Response::json(200, Json::object()), *cookie);
 }
 
 http::Response Sessions::log_out(const http::Request& request) {
-  const std::lock_guard lock(mutex_);
-  sessions_.erase(key_of(request));
-  return with_cookie(request, "");
+  const auto session = remove(request);
+  if (session) context_.audit(request, {"LOGOUT", request.path()});
+  Json body = Json::object();
+  if (session && session->grant)
+    if (std::string url = oidc_->end(*session->grant); !url.empty()) body.add("redirect", std::move(url));
+  return with_header(http::Response::json(200, body), session_cookie(request, ""));
 }
 
-std::string Sessions::key_of(const http::Request& request) const {
-  return token_hash(request.cookie(cookie_name(request)).value_or(""));
+// The page has a text for each word, so that a link cannot make it show another.
+http::Response Sessions::login_page(std::string_view error) const {
+  return redirect_to(fmt::format("{}/?login_error={}", oidc_->settings().external_url, error));
 }
 
-std::string Sessions::stored_authorization(const http::Request& request) {
-  const std::string key = key_of(request);
+http::Response Sessions::oidc_failed(const http::Request& request, const OidcError& error) {
+  const bool is_outage = error.kind == OidcError::Kind::unavailable;
+  context_.audit(request,
+                 {"LOGIN", "OpenID Connect: " + error.text, is_outage ? AuditOutcome::failed : AuditOutcome::denied});
+  return login_page(is_outage ? "unavailable" : error.kind == OidcError::Kind::not_allowed ? "not_allowed" : "refused");
+}
+
+http::Response Sessions::begin_oidc(const http::Request& request) {
+  auto redirect = oidc_->begin(request);
+  return redirect ? std::move(*redirect) : oidc_failed(request, redirect.error());
+}
+
+http::Response Sessions::finish_oidc(const http::Request& request) {
+  const auto pending = oidc_->resume(request);
+  if (!pending) {  // its cookie stays, so that a forged response does not end a real login
+    context_.audit(
+        request, {"LOGIN", "OpenID Connect: this browser has no pending login with that state", AuditOutcome::denied});
+    return login_page("expired");
+  }
+  const auto respond = [&]() -> http::Response {
+    const auto grant = oidc_->finish(request, *pending);
+    if (!grant) return oidc_failed(request, grant.error());
+    const auto caller = identify_by_grant(request, **grant);
+    if (!caller) return login_page(caller.error().status == 401 ? "cluster" : "busy");
+    const auto cookie = add(request, {caller->user->principal(), "", *grant});
+    context_.audit(request, {"LOGIN", "OpenID Connect", cookie ? AuditOutcome::done : AuditOutcome::failed});
+    if (!cookie) return login_page("busy");
+    return with_header(redirect_to(oidc_->settings().external_url + pending->return_path), *cookie);
+  };
+  return with_header(respond(), oidc_->forget_pending_login());
+}
+
+std::optional<Sessions::Session> Sessions::find(const http::Request& request) {
+  const std::string key = session_key(request);
   const std::lock_guard lock(mutex_);
   const auto found = sessions_.find(key);
-  return found != sessions_.end() && io::read_monotonic() < found->second.expiry ? found->second.authorization : "";
+  if (found == sessions_.end() || io::read_monotonic() >= found->second.expiry) return std::nullopt;
+  return found->second;
 }
 
-bool Sessions::add(const std::string& token, Session session) {
+std::optional<Sessions::Session> Sessions::remove(const http::Request& request) {
+  const std::string key = session_key(request);
+  const std::lock_guard lock(mutex_);
+  auto removed = sessions_.extract(key);
+  if (removed.empty()) return std::nullopt;
+  return std::move(removed.mapped());
+}
+
+std::optional<http::Field> Sessions::add(const http::Request& request, Session session) {
+  const std::string token = crypto::encode_base64url(crypto::secure_random(32));
   const Instant now = io::read_monotonic();
+  session.expiry = now + lifetime_;
   const std::lock_guard lock(mutex_);
   std::erase_if(sessions_, [now](const auto& entry) { return now >= entry.second.expiry; });
   std::map<Instant, std::string> own;
   for (const auto& [key, other] : sessions_)
     if (other.principal == session.principal) own.emplace(other.expiry, key);
   if (own.size() >= sessions_per_user_max) sessions_.erase(own.begin()->second);
-  if (sessions_.size() >= sessions_max) return false;
+  if (sessions_.size() >= sessions_max) return std::nullopt;
   sessions_.emplace(token_hash(token), std::move(session));
-  return true;
+  return session_cookie(request, token);
 }
 
-http::Response Sessions::with_cookie(const http::Request& request, std::string_view token) const {
-  // The Origin shows https also behind a proxy that terminates TLS.
-  const bool is_secure = request.peer->uses_tls || request.header("Origin").value_or("").starts_with("https:");
-  http::Response response = http::Response::json(200, Json::object());
-  response.headers.push_back(
-      {"Set-Cookie", fmt::format("{}={}; Path=/api; Max-Age={}; HttpOnly; SameSite=Strict{}", cookie_name(request),
-                                 token, token.empty() ? 0 : lifetime_.ms() / 1000, is_secure ? "; Secure" : "")});
-  return response;
+// Strict also works after OpenID Connect: only the page's own requests need the cookie, not the redirect to it.
+http::Field Sessions::session_cookie(const http::Request& request, std::string_view token) const {
+  // Behind a proxy that terminates TLS, the Origin shows https. The provider's redirect has none.
+  const bool is_secure =
+      request.peer->uses_tls || request.header("Origin")
+                                    .value_or(oidc_ ? std::string_view(oidc_->settings().external_url) : "")
+                                    .starts_with("https:");
+  return {"Set-Cookie", fmt::format("{}={}; Path=/api; Max-Age={}; HttpOnly; SameSite=Strict{}", cookie_name(request),
+                                    token, token.empty() ? 0 : lifetime_.ms() / 1000, is_secure ? "; Secure" : "")};
 }
 
 }  // namespace highwater::console

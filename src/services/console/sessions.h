@@ -1,26 +1,35 @@
 // Login sessions. A session keeps the user's credentials in memory, because every request acts as that user and the
-// cluster checks them again. Thread-safe.
+// cluster checks them again. With OpenID Connect, those are the provider's tokens. Thread-safe.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "services/frame/service.h"
 
 namespace highwater::console {
 
+class OidcGrant;
+class OidcLogin;
+struct OidcError;
+
 struct Caller {
   services::UserPtr user;
-  std::string authorization;  // empty without login
+  std::string authorization;  // empty without login, and for a user who has no credentials for other services
 };
 
 class Sessions {
  public:
+  // Adds the routes of the login page and of OpenID Connect.
   explicit Sessions(services::Context& context);
+  ~Sessions();
 
-  // By the session cookie or an Authorization header. The error is a 401 or a 503.
+  // By the session cookie or an Authorization header. The error is a 401, a 429, a 503, or a 502 if the session's token
+  // has expired while the OpenID provider is unavailable.
   Result<Caller, http::Response> identify(const http::Request& request);
   // For long responses: the function tells whether the login has ended, and checks at most once a second.
   std::function<bool()> watch(const http::Request& request);
@@ -30,17 +39,28 @@ class Sessions {
  private:
   struct Session {
     std::string principal;
-    std::string authorization;
+    std::string authorization;         // either this
+    std::shared_ptr<OidcGrant> grant;  // or this
     Instant expiry;
   };
 
-  std::string key_of(const http::Request& request) const;
-  std::string stored_authorization(const http::Request& request);
-  bool add(const std::string& token, Session session);
-  http::Response with_cookie(const http::Request& request, std::string_view token) const;
+  http::Response describe_login() const;
+  http::Response begin_oidc(const http::Request& request);
+  http::Response finish_oidc(const http::Request& request);
+  http::Response oidc_failed(const http::Request& request, const OidcError& error);
+  http::Response login_page(std::string_view error) const;
+  Result<Caller, http::Response> identify_by_grant(const http::Request& request, OidcGrant& grant);
+  Result<Caller, http::Response> identify_by_header(const http::Request& request, std::string authorization);
+
+  std::optional<Session> find(const http::Request& request);
+  std::optional<Session> remove(const http::Request& request);
+  // Returns the header that sets the cookie, or nothing at the limit.
+  std::optional<http::Field> add(const http::Request& request, Session session);
+  http::Field session_cookie(const http::Request& request, std::string_view token) const;
 
   services::Context& context_;
   Duration lifetime_;
+  std::unique_ptr<OidcLogin> oidc_;  // null unless it is configured
   std::mutex mutex_;
   std::map<std::string, Session> sessions_;  // by the hash of the token
 };

@@ -6,6 +6,7 @@
 
 #include "http/url.h"
 #include "services/console/api.h"
+#include "services/console/oidc_settings.h"
 
 namespace highwater::console {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 http::ClientOptions upstream_options(services::Context& context, const std::string& prefix) {
   http::ClientOptions options = context.read_http_client_options(prefix);
   options.timeout = {};  // a push query runs until the browser leaves
-  if (context.requires_login() && !options.authorization.empty())
+  if (context.requires_login() && !options.authorization.empty() && !oidc_users_act_as_console(context.settings()))
     context.settings().reject(prefix + "basic.auth.user.info",
                               "with login, the console sends each user's own credentials; remove the console's");
   return options;
