@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <sys/file.h>
 
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -48,10 +49,11 @@ class TopicStateLog final : public StateLog {
   }
   Result<void> ready() const override { return outcome(log_->ready()); }
   Result<void> health() const override { return outcome(log_->health()); }
+  bool is_failure_permanent() const override { return is_failure_permanent_; }
   bool exists() const override { return log_->exists(); }
   std::uint64_t stray_records() const override { return strays_.count(); }
-  Result<void> create() override { return outcome(log_->create()); }
-  Result<void> read_to_end() override { return outcome(log_->read_to_end()); }
+  Result<void> create() override { return classified(log_->create()); }
+  Result<void> read_to_end() override { return classified(log_->read_to_end()); }
   void send(const LogRecord& record) override { static_cast<void>(log_->send(record)); }
 
   Result<void> begin_write() override {
@@ -63,7 +65,7 @@ class TopicStateLog final : public StateLog {
   }
 
   Result<void> write(std::span<const LogRecord> records) override {
-    if (transactional_id_.empty()) return outcome(log_->write(records));
+    if (transactional_id_.empty()) return classified(log_->write(records));
     if (!writer_) return failure("An earlier write to topic " + options_.topic + " failed");
     const auto written = writer_->write(records);
     if (!written) writer_.reset();
@@ -71,6 +73,13 @@ class TopicStateLog final : public StateLog {
   }
 
  private:
+  template <class T>
+  Result<void> classified(const kafka::Result<T>& result) {
+    if (!result) is_failure_permanent_ = !result.error().is_transient();
+    return outcome(result);
+  }
+
+  std::atomic<bool> is_failure_permanent_ = false;
   services::TopicLogOptions options_;
   Logger logger_;
   std::string transactional_id_;

@@ -28,6 +28,8 @@ class StateLog {
   // As in services::TopicLog.
   virtual Result<void> ready() const { return {}; }
   virtual Result<void> health() const { return {}; }
+  // Whether the last create(), read_to_end() or write() that failed needs a person, as for a missing permission.
+  virtual bool is_failure_permanent() const { return false; }
   virtual bool exists() const { return true; }
   virtual std::uint64_t stray_records() const { return 0; }  // that were malformed
   virtual Result<void> create() { return {}; }
