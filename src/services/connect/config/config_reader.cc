@@ -10,6 +10,7 @@
 #include "http/message.h"
 #include "services/connect/config/connector_classes.h"
 #include "services/connect/config/providers.h"
+#include "services/frame/client_settings.h"
 
 namespace highwater::connect {
 namespace {
@@ -159,14 +160,44 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   const std::string_view url = trimmed_value(given, "schema.registry.url");
   Properties registry = worker_.registry;
   if (out_.is_restricted) remove_credentials(registry);
-  if (type->uses_registry && (url.empty() || url == trimmed_value(registry, "schema.registry.url")))
-    given.merge(registry);
+  const bool has_workers_url = url.empty() || url == trimmed_value(registry, "schema.registry.url");
+  if (type->uses_registry && has_workers_url) given.merge(registry);
+  if (type->uses_registry) inherit_sasl_login(given, prefix, is_inherited || has_workers_url);
   Config config(type->keys, given, prefix);
   const auto next_error = out_.errors.lower_bound(prefix);
   if (config.errors().empty() && (next_error == out_.errors.end() || !next_error->first.starts_with(prefix)))
     type->create(config, role);
   add_errors(config);
   return {type, std::move(config)};
+}
+
+// The worker's password goes only to a registry that the worker's file names.
+void ConfigReader::inherit_sasl_login(Properties& converter, const std::string& prefix, bool is_workers_registry) {
+  const std::string jaas_key = "sasl.jaas.config";
+  const std::string source_key = "basic.auth.credentials.source";
+  const std::string long_source_key = "schema.registry." + source_key;
+  const std::string_view source =
+      trimmed_value(converter, converter.contains(long_source_key) ? long_source_key : source_key);
+  if (source != "SASL_INHERIT") return;
+  const bool is_source = out_.type != nullptr && !out_.type->is_sink();
+  const std::string override_key = (is_source ? "producer.override." : "consumer.override.") + jaas_key;
+  kafka::Config login = is_source ? worker_.producer : worker_.consumer;
+  if (!is_workers_registry || out_.is_restricted) login.clear();
+  if (rest_.contains(override_key)) login[jaas_key] = rest_.at(override_key);
+  if (converter.contains(jaas_key)) login[jaas_key] = converter.at(jaas_key);
+  const std::string user_info = services::user_info_from_sasl(login);
+  if (user_info.empty()) {
+    // The worker's own settings are checked before a connector can supply the password.
+    if (out_.type != nullptr)
+      reject(prefix + source_key,
+             fmt::format("SASL_INHERIT needs a password in {} or {}{}", override_key, prefix, jaas_key));
+    converter[long_source_key] = "URL";
+    return;
+  }
+  out_.secrets.add(user_info.substr(user_info.find(':') + 1));
+  // The keys with this prefix win over those without it.
+  converter[long_source_key] = "USER_INFO";
+  converter["schema.registry.basic.auth.user.info"] = user_info;
 }
 
 std::vector<std::string> ConfigReader::aliases(const std::string& key) {
@@ -272,10 +303,11 @@ kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Con
     }
   }
   if (given.empty()) return base;
+  const kafka::Runtime& runtime = worker_.runtime.value();
   const auto error_of = [](const auto& opened) { return opened ? std::string() : opened.error().text; };
-  const std::string error = client == "producer"   ? error_of(kafka::Producer::open(base))
-                            : client == "consumer" ? error_of(kafka::Consumer::open(base))
-                                                   : error_of(kafka::Admin::open(base));
+  const std::string error = client == "producer"   ? error_of(kafka::Producer::open(base, runtime))
+                            : client == "consumer" ? error_of(kafka::Consumer::open(base, runtime))
+                                                   : error_of(kafka::Admin::open(base, runtime));
   const auto named = std::ranges::find_if(given, [&](const auto& entry) { return error.contains(entry.first); });
   if (!error.empty()) reject(prefix + (named == given.end() ? given.begin() : named)->first, error);
   return base;

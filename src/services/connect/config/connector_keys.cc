@@ -37,6 +37,8 @@ constexpr ConfigKey sink_keys[] = {
      INT16_MAX},
     {"errors.deadletterqueue.context.headers.enable", boolean, "false",
      "Adds the __connect.errors.* headers to bad records."},
+    {"highwater.missing.records.tolerance", string, "none",
+     "Whether records that Kafka removed before they were read fail the task (none) or are skipped (all).", "none,all"},
 };
 
 constexpr ConfigKey source_keys[] = {

@@ -61,6 +61,7 @@ template <Format format>
 ConverterPtr create(Config& config, ConverterRole role) {
   const RecordPart part = role == ConverterRole::key ? RecordPart::key : RecordPart::value;
   serde::Config settings(config.values().begin(), config.values().end());
+  settings.erase("sasl.jaas.config");  // the worker has turned it into basic.auth.user.info
   for (const auto& setting : settings)
     if (const auto valid = serde::SerializerOptions::from_config(format, part, {setting}); !valid)
       config.reject(setting.first, valid.error().text);
@@ -82,6 +83,7 @@ std::vector<ConfigKey> registry_keys() {
       {"auto.register.schemas", boolean, "true", "Registers the schemas of the records."},
       {"use.latest.version", boolean, "false", "Writes in the subject's latest schema."},
       {"basic.auth.user.info", password, unset, "USER:PASSWORD for the registry."},
+      {"sasl.jaas.config", password, unset, "The login for basic.auth.credentials.source=SASL_INHERIT."},
       {"schema.registry.ssl.truststore.location", path, unset, "The authorities that sign the registry's certificate."},
       {"schema.registry.ssl.keystore.location", path, unset, "The client's certificate and key."}};
   for (const char* prefix :
