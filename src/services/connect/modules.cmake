@@ -20,7 +20,7 @@ highwater_room(services/connect/transforms DEPS services/connect/api foundation/
 highwater_room(services/connect/storage DEPS services/connect/api services/topic_log io/linux)
 highwater_room(services/connect/config GENERATED ${connector_table}
   DEPS services/connect/converters services/connect/transforms services/frame services/topic_log ${connector_modules})
-highwater_room(services/connect/tasks DEPS services/connect/config services/connect/storage)
+highwater_room(services/connect/tasks DEPS services/connect/config services/connect/storage machines/supervisor)
 highwater_room(services/connect/cluster DEPS services/connect/tasks)
 target_compile_definitions(services_connect_cluster PRIVATE HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_room(services/connect/rest DEPS services/connect/cluster program)

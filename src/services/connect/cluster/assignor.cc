@@ -85,7 +85,7 @@ Placement Assignor::assign(const Jobs& configured, const Placement& running, std
 }
 
 bool Assignor::needs_rebalance(const Jobs& configured, std::int64_t now_ms) const {
-  return configured != configured_ || (deadline_ms_ && now_ms >= *deadline_ms_);
+  return configured != configured_ || is_overdue(now_ms);
 }
 
 }  // namespace highwater::connect

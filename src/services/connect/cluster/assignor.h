@@ -23,6 +23,8 @@ class Assignor {
   Placement assign(const Jobs& configured, const Placement& running, std::int64_t now_ms);
   // Whether another rebalance would change something, although the members are the same.
   bool needs_rebalance(const Jobs& configured, std::int64_t now_ms) const;
+  // The same for an unchanged configuration.
+  bool is_overdue(std::int64_t now_ms) const { return deadline_ms_ && now_ms >= *deadline_ms_; }
   const Jobs& waiting() const { return waiting_; }
 
  private:

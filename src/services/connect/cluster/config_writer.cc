@@ -156,7 +156,7 @@ ApiResult<> ConfigWriter::complete_tasks(const std::string& name, const Connecto
   } else if (needs_fencing(state)) {
     // A single task fences its predecessor when it starts.
     const bool is_single = state.fenced_task_count == 1 && state.tasks.size() == 1;
-    if (const auto fenced = fence_tasks(environment_.worker, parsed, is_single ? 0 : state.fenced_task_count); !fenced)
+    if (const auto fenced = fence_tasks(environment_, parsed, is_single ? 0 : state.fenced_task_count); !fenced)
       return api_error(500, parsed.secrets.redact(fenced.error().text));
     records.push_back(task_count_record(name, state.tasks.size()));
   }

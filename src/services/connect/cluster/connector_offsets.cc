@@ -3,10 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <type_traits>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "protocol/api/error_code.h"
-#include "services/connect/api/and_then.h"
+#include "services/connect/tasks/sink_positions.h"
 #include "services/connect/tasks/source_offsets.h"
 
 namespace highwater::connect {
@@ -26,33 +28,37 @@ ApiResult<ConnectorConfig> parse(const TaskEnvironment& environment, const Conne
   return config;
 }
 
-kafka::Result<kafka::Admin> open_admin(const ConnectorConfig& config) {
-  return kafka::Admin::open(with_defaults(config.admin, {{"default.api.timeout.ms", "30000"}}));
+template <class T, class Error>
+ApiResult<T> checked(const ConnectorConfig& config, Result<T, Error> result) {
+  if (!result) return failed(config, result.error());
+  if constexpr (std::is_void_v<T>) {
+    return {};
+  } else {
+    return std::move(*result);
+  }
 }
 
-ApiResult<Offsets> read_sink(const ConnectorConfig& config) {
-  const auto committed =
-      and_then(open_admin(config), [&](kafka::Admin&& admin) { return admin.group_offsets(config.group()); });
-  if (!committed) return failed(config, committed.error());
+ApiResult<kafka::Admin> open_admin(const TaskEnvironment& environment, const ConnectorConfig& config) {
+  return checked(config, kafka::Admin::open(with_defaults(config.admin, {{"default.api.timeout.ms", "30000"}}),
+                                            environment.runtime));
+}
+
+ApiResult<Offsets> read_sink(const TaskEnvironment& environment, const ConnectorConfig& config) {
+  HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
+  HW_ASSIGN(const kafka::Offsets committed, checked(config, admin.group_offsets(config.group())));
   Offsets offsets;
-  for (const auto& [partition, offset] : *committed)
+  for (const auto& [partition, offset] : committed)
     offsets.push_back({Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}}),
                        Json::object({{"kafka_offset", offset}})});
   return offsets;
 }
 
 ApiResult<Offsets> read_source(const TaskEnvironment& environment, const ConnectorConfig& config) {
-  auto stored = and_then(open_offset_store(environment, config),
-                         [&](const auto& store) { return store->read(config.common.text("name")); });
-  if (!stored) return failed(config, stored.error());
+  HW_ASSIGN(const auto store, checked(config, open_offset_store(environment, config)));
+  HW_ASSIGN(SourceOffsets stored, checked(config, store->read(config.common.text("name"))));
   Offsets offsets;
-  for (auto& entry : *stored) offsets.push_back(std::move(entry.second));
+  for (auto& entry : stored) offsets.push_back(std::move(entry.second));
   return offsets;
-}
-
-// The sinks with this key, S3 and HDFS, resume from a commit log below that directory, whatever their group says.
-bool has_commit_log(const ConnectorClass& type) {
-  return std::ranges::any_of(type.keys, [](const ConfigKey& key) { return key.name == "topics.dir"; });
 }
 
 std::string commit_log_message(const ConnectorConfig& config) {
@@ -63,14 +69,15 @@ std::string commit_log_message(const ConnectorConfig& config) {
       config.group()));
 }
 
-ApiResult<> reset_sink(const ConnectorConfig& config) {
-  const auto deleted =
-      and_then(open_admin(config), [&](kafka::Admin&& admin) { return admin.delete_group(config.group()); });
-  if (deleted || deleted.error().code == api::wire_code(api::ErrorCode::group_id_not_found)) return {};
-  return failed(config, deleted.error());
+ApiResult<> reset_sink(const TaskEnvironment& environment, const ConnectorConfig& config) {
+  HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
+  const auto deleted = admin.delete_group(config.group());
+  if (!deleted && deleted.error().code != api::wire_code(api::ErrorCode::group_id_not_found))
+    return failed(config, deleted.error());
+  return checked(config, SinkPositions(environment.offsets, config, {}).clear());
 }
 
-ApiResult<> alter_sink(const ConnectorConfig& config, const Offsets& changes) {
+ApiResult<> alter_sink(const TaskEnvironment& environment, const ConnectorConfig& config, const Offsets& changes) {
   kafka::Offsets altered;
   kafka::Partitions removed;
   for (const auto& [partition, offset] : changes) {
@@ -88,11 +95,10 @@ ApiResult<> alter_sink(const ConnectorConfig& config, const Offsets& changes) {
                        "non-negative integer");
     }
   }
-  auto admin = open_admin(config);
-  if (!admin) return failed(config, admin.error());
-  auto done = altered.empty() ? kafka::Result<void>() : admin->set_group_offsets(config.group(), altered);
-  if (done && !removed.empty()) done = admin->delete_group_offsets(config.group(), removed);
-  return done ? ApiResult<>() : failed(config, done.error());
+  HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
+  if (!altered.empty()) HW_TRY(checked(config, admin.set_group_offsets(config.group(), altered)));
+  if (!removed.empty()) HW_TRY(checked(config, admin.delete_group_offsets(config.group(), removed)));
+  return checked(config, SinkPositions(environment.offsets, config, {}).overwrite(altered, removed));
 }
 
 bool is_flat(const Json& json) {
@@ -110,27 +116,25 @@ ApiResult<> alter_source(const TaskEnvironment& environment, const ConnectorStat
     if (const auto valid = config.type->validate_offset(change); !valid) return api_error(400, valid.error().text);
   }
   const bool is_transactional = environment.worker.exactly_once == ExactlyOnce::enabled;
-  const auto written =
-      and_then(and_then(fence_tasks(environment.worker, config, is_transactional ? state.fenced_task_count : 0),
-                        [&] { return open_offset_store(environment, config); }),
-               [&](const auto& store) { return store->write(config.common.text("name"), changes); });
-  return written ? ApiResult<>() : failed(config, written.error());
+  HW_TRY(checked(config, fence_tasks(environment, config, is_transactional ? state.fenced_task_count : 0)));
+  HW_ASSIGN(const auto store, checked(config, open_offset_store(environment, config)));
+  return checked(config, store->write(config.common.text("name"), changes));
 }
 
 }  // namespace
 
 ApiResult<Offsets> read_offsets(const TaskEnvironment& environment, const ConnectorState& state) {
-  return and_then(parse(environment, state), [&](const ConnectorConfig& config) {
-    return config.type->is_sink() ? read_sink(config) : read_source(environment, config);
-  });
+  HW_ASSIGN(const ConnectorConfig config, parse(environment, state));
+  return config.type->is_sink() ? read_sink(environment, config) : read_source(environment, config);
 }
 
 ApiResult<> change_offsets(const TaskEnvironment& environment, const ConnectorState& state,
                            std::optional<Offsets> changes) {
   const auto config = parse(environment, state);
   if (!config) return std::unexpected(config.error());
-  if (has_commit_log(*config->type)) return api_error(400, commit_log_message(*config));
-  if (config->type->is_sink()) return changes ? alter_sink(*config, *changes) : reset_sink(*config);
+  if (config->type->stores_positions) return api_error(400, commit_log_message(*config));
+  if (config->type->is_sink())
+    return changes ? alter_sink(environment, *config, *changes) : reset_sink(environment, *config);
   if (!changes) {
     auto stored = read_source(environment, *config);
     if (!stored) return std::unexpected(stored.error());

@@ -2,14 +2,15 @@
 
 #include <algorithm>
 #include <atomic>
-#include <system_error>
-#include <thread>
 
 namespace highwater::connect {
 namespace {
 
 constexpr std::int64_t cancel_grace_ms = 2000;
 constexpr std::int64_t status_repeat_ms = 2000;  // at most this often for progress, or to replace a stale record
+
+// STOPPED takes effect when the tasks are removed.
+TargetState task_target(TargetState target) { return target == TargetState::started ? target : TargetState::paused; }
 
 }  // namespace
 
@@ -21,14 +22,24 @@ struct LocalJobs::Job {
   std::optional<JobStatus> published;
   std::int64_t published_ms = 0;
   std::unique_ptr<TaskRunner> runner;
-  std::jthread thread;
+
+  Job() = default;
+  Job(const Job&) = delete;
+  Job& operator=(const Job&) = delete;
+  ~Job() {
+    if (runner) runner->join();
+  }
 };
 
 std::string_view plugin_version() { return HIGHWATER_VERSION; }
 
 LocalJobs::LocalJobs(const TaskEnvironment& environment, Logger log)
     : environment_(environment), log_(std::move(log)) {}
-LocalJobs::~LocalJobs() = default;
+// Tasks call mark_changed() until they have ended.
+LocalJobs::~LocalJobs() {
+  jobs_.clear();
+  abandoned_.clear();
+}
 
 bool LocalJobs::must_stop(const JobId& id, const Job& job, const ConnectorState& state) const {
   if (std::cmp_greater_equal(id.task, state.tasks.size())) return true;
@@ -74,14 +85,15 @@ void LocalJobs::reconcile(const ConfigStore::Snapshot& configs, const ClusterVie
         config = std::make_shared<ConnectorConfig>(parse_connector_config(state.config, environment_.worker));
       if (!may_start(id, state, *config)) continue;
       JobPtr job = start(id, state, config);
+      mark_changed(id);
       const std::lock_guard lock(mutex_);
       jobs_[id] = std::move(job);
     }
     Job& job = *jobs_[id];
     job.seen_offset = configs.offset;
-    job.target = state.target;
-    // STOPPED takes effect when the tasks are removed.
-    if (job.runner) job.runner->set_target(state.target == TargetState::started ? state.target : TargetState::paused);
+    if (job.target.exchange(state.target) == state.target) continue;
+    mark_changed(id);
+    if (job.runner) job.runner->set_target(task_target(state.target));
   }
 }
 
@@ -90,6 +102,7 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   auto job = std::make_unique<Job>();
   job->source_offset = id.is_task() ? state.tasks_offset : state.config_offset;
   job->failure = config->error_text();
+  job->target = state.target;
   if (!id.is_task()) {
     for (const std::string& warning : config->warnings) log_.warn("Connector {}: {}", id.connector, warning);
     if (!job->failure.empty()) log_.error("Connector {} cannot run: {}", id.connector, job->failure);
@@ -104,13 +117,7 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   const auto make = config->type->is_sink() ? make_sink_runner : make_source_runner;
   job->runner =
       make(environment_, {id, static_cast<int>(state.tasks.size()), state.tasks_offset, config}, std::move(*pipeline));
-  job->runner->set_target(state.target);
-  try {
-    job->thread = std::jthread([runner = job->runner.get()] { runner->run(); });
-  } catch (const std::system_error& error) {
-    job->runner.reset();
-    job->failure = std::string("Cannot start a thread: ") + error.what();
-  }
+  job->runner->set_target(task_target(state.target));
   return job;
 }
 
@@ -130,10 +137,10 @@ void LocalJobs::stop(std::vector<JobPtr> jobs) {
 
 void LocalJobs::join_abandoned() { abandoned_.clear(); }
 
-JobStatus LocalJobs::status_of(const Job& job) const {
+JobStatus LocalJobs::status_of(const Job& job, bool takes) const {
   JobStatus status{.state = JobState::running};
   if (job.runner) {
-    status = job.runner->status();
+    status = takes ? job.runner->take_status() : job.runner->status();
   } else if (job.target == TargetState::stopped) {
     status.state = JobState::stopped;
   } else if (!job.failure.empty()) {
@@ -146,30 +153,66 @@ JobStatus LocalJobs::status_of(const Job& job) const {
   return status;
 }
 
-void LocalJobs::publish(const ClusterView& view) {
-  const std::int64_t now = monotonic_ms();
-  for (const auto& [id, job] : jobs_) {
-    JobStatus status = status_of(*job);
-    const bool is_news = !job->published || job->published->state != status.state;
-    status.generation = is_news ? view.generation : job->published->generation;
-    if (!is_news && (now - job->published_ms < status_repeat_ms || environment_.statuses.find(id) == status)) continue;
-    environment_.statuses.put(id, status);
-    job->published = std::move(status);
-    job->published_ms = now;
+bool LocalJobs::mark_changed(const JobId& id) {
+  const std::lock_guard lock(changed_mutex_);
+  return changed_.insert(id).second && changed_.size() == 1;
+}
+
+void LocalJobs::check_later(const JobId& id) {
+  if (unconfirmed_ids_.insert(id).second) unconfirmed_.emplace_back(monotonic_ms() + status_repeat_ms, id);
+}
+
+std::int64_t LocalJobs::publish(const Jobs& configured, const ClusterView& view) {
+  std::unique_lock lock(changed_mutex_);
+  Jobs ids = std::exchange(changed_, {});
+  lock.unlock();
+  for (const std::int64_t now = monotonic_ms(); !unconfirmed_.empty() && unconfirmed_.front().first <= now;
+       unconfirmed_.pop_front())
+    ids.insert(unconfirmed_ids_.extract(unconfirmed_.front().second));
+  for (const JobId& id : ids) {
+    const auto job = jobs_.find(id);
+    // A write may be lost, so it is checked like one that was put off.
+    const bool is_settled =
+        job != jobs_.end() ? publish_status(id, *job->second, view) : correct_status(id, configured, view);
+    if (!is_settled) check_later(id);
   }
+  return unconfirmed_.empty() ? INT64_MAX : unconfirmed_.front().first;
+}
+
+// Returns true if the record is up to date.
+bool LocalJobs::publish_status(const JobId& id, Job& job, const ClusterView& view) {
+  const std::int64_t now = monotonic_ms();
+  if (job.published && job.published->state == status_of(job).state && now - job.published_ms < status_repeat_ms)
+    return false;
+  JobStatus status = status_of(job, true);
+  const bool is_news = !job.published || job.published->state != status.state;
+  status.generation = is_news ? view.generation : job.published->generation;
+  if (!is_news && environment_.statuses.find(id) == status) return true;
+  environment_.statuses.put(id, status);
+  job.published = std::move(status);
+  job.published_ms = now;
+  return false;
+}
+
+// The same for a job that does not run here.
+bool LocalJobs::correct_status(const JobId& id, const Jobs& configured, const ClusterView& view) {
+  const std::optional<JobStatus> status = environment_.statuses.find(id);
+  if (!status) return true;
+  const bool is_own = status->worker == environment_.worker.id;
+  if (!is_own && (!view.is_leader || view.workers.contains(status->worker))) return true;
+  if (!configured.contains(id)) {
+    environment_.statuses.put(id, std::nullopt);
+    return false;
+  }
+  if (status->state == JobState::unassigned || !(is_own || view.waiting.contains(id))) return true;
+  environment_.statuses.put(
+      id, JobStatus{.worker = status->worker, .version = status->version, .generation = status->generation});
+  return false;
 }
 
 void LocalJobs::correct_statuses(const Jobs& configured, const ClusterView& view) {
-  for (const auto& [id, status] : environment_.statuses.all()) {
-    const bool is_own = status.worker == environment_.worker.id;
-    if (jobs_.contains(id) || !(is_own || (view.is_leader && !view.workers.contains(status.worker)))) continue;
-    if (!configured.contains(id)) {
-      environment_.statuses.put(id, std::nullopt);
-    } else if (status.state != JobState::unassigned && (is_own || view.waiting.contains(id))) {
-      environment_.statuses.put(
-          id, JobStatus{.worker = status.worker, .version = status.version, .generation = status.generation});
-    }
-  }
+  for (const JobId& id : environment_.statuses.jobs())
+    if (!jobs_.contains(id) && !correct_status(id, configured, view)) check_later(id);
 }
 
 std::optional<JobStatus> LocalJobs::status(const JobId& id) const {

@@ -1,15 +1,17 @@
 // The connectors and tasks that run on this worker, and their records in the status topic. A connector only validates
-// its configuration and has a status; each task has a thread. One thread changes them; any may call the const
-// functions.
+// its configuration and has a status; each task runs on the runtime. One thread changes them; any may call
+// mark_changed() and the const functions.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "services/connect/cluster/membership.h"
@@ -28,8 +30,10 @@ class LocalJobs {
   // Starts, stops, restarts and pauses until the jobs are as configured and assigned. `restarts` are restarted in any
   // case. Waits for tasks to stop.
   void reconcile(const ConfigStore::Snapshot& configs, const ClusterView& view, const Jobs& restarts);
-  // Writes the statuses that have changed.
-  void publish(const ClusterView& view);
+  // The status of the job, or its record in the topic, has changed. Returns true if publish() is needed for it.
+  bool mark_changed(const JobId& id);
+  // Writes or corrects the statuses of the marked jobs. Returns when to call it again, in monotonic_ms().
+  std::int64_t publish(const Jobs& configured, const ClusterView& view);
   // Corrects the statuses that this worker left behind and, on the leader, those of workers that are gone.
   void correct_statuses(const Jobs& configured, const ClusterView& view);
   // Waits for tasks that did not stop in time.
@@ -46,13 +50,21 @@ class LocalJobs {
   bool may_start(const JobId& id, const ConnectorState& state, const ConnectorConfig& config) const;
   JobPtr start(const JobId& id, const ConnectorState& state, const std::shared_ptr<const ConnectorConfig>& config);
   void stop(std::vector<JobPtr> jobs);
-  JobStatus status_of(const Job& job) const;
+  JobStatus status_of(const Job& job, bool takes = false) const;
+  bool publish_status(const JobId& id, Job& job, const ClusterView& view);
+  bool correct_status(const JobId& id, const Jobs& configured, const ClusterView& view);
+  void check_later(const JobId& id);
 
   const TaskEnvironment& environment_;
   Logger log_;
   mutable std::mutex mutex_;  // held to change jobs_, and by other threads to read it
   std::map<JobId, JobPtr> jobs_;
   std::vector<JobPtr> abandoned_;
+  // Jobs whose record may differ from what it should be, each once, in the order of the time to look at them again.
+  std::deque<std::pair<std::int64_t, JobId>> unconfirmed_;
+  Jobs unconfirmed_ids_;
+  std::mutex changed_mutex_;
+  Jobs changed_;
 };
 
 }  // namespace highwater::connect

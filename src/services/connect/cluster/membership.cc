@@ -33,22 +33,28 @@ Jobs jobs_from_json(const Json& json) {
 
 class GroupMembership final : public Membership {
  public:
-  GroupMembership(const WorkerConfig& config, const ConfigStore& configs, Logger log)
-      : config_(config), configs_(configs), log_(std::move(log)), assignor_(config.rebalance_delay_ms) {}
+  GroupMembership(const WorkerConfig& config, const kafka::Runtime& runtime, const ConfigStore& configs, Logger log)
+      : config_(config),
+        runtime_(runtime),
+        configs_(configs),
+        log_(std::move(log)),
+        assignor_(config.rebalance_delay_ms) {}
 
   Result<void> open() {
     auto member = kafka::GroupMember::open(
-        config_.member, {.type = "connect",
-                         .names = {protocol_name},
-                         .metadata = [this](const std::string&) { return metadata(); },
-                         .assign = [this](const std::string&, const auto& members) { return assign(members); }});
+        config_.member,
+        {.type = "connect",
+         .names = {protocol_name},
+         .metadata = [this](const std::string&) { return metadata(); },
+         .assign = [this](const std::string&, const auto& members) { return assign(members); }},
+        runtime_);
     if (!member) return failure(member.error().text);
     const std::lock_guard lock(member_mutex_);
     member_ = std::move(*member);
     return {};
   }
 
-  Result<ViewPtr> poll(kafka::Milliseconds limit, const Jobs& configured) override {
+  Result<ViewPtr> poll(kafka::Milliseconds limit, const ConfiguredJobs& configured) override {
     // A member does not recover from some errors. By now, the jobs of the old one have stopped.
     if (has_failed_)
       if (const auto opened = open(); !opened) return std::unexpected(opened.error());
@@ -64,7 +70,7 @@ class GroupMembership final : public Membership {
           "The group {} has members that are not Highwater workers; stop them or change group.id", config_.group));
     }
     if (event->kind == kafka::GroupEvent::Kind::rebalancing) is_rebalancing_ = true;
-    if (event->kind == kafka::GroupEvent::Kind::assigned) accept(*event, configured);
+    if (event->kind == kafka::GroupEvent::Kind::assigned) accept(*event, configured.jobs);
     if (event->kind == kafka::GroupEvent::Kind::lost) {
       log_.warn("Lost contact with the group {}; stopping all tasks until this worker has rejoined", config_.group);
       view_ = std::make_shared<ClusterView>();
@@ -80,11 +86,15 @@ class GroupMembership final : public Membership {
   void leave() override { static_cast<void>(member_->close()); }
 
  private:
-  bool needs_rebalance(const Jobs& configured) {
+  bool needs_rebalance(const ConfiguredJobs& configured) {
     const std::lock_guard lock(mutex_);
     if (is_rebalancing_) return false;
-    is_rebalancing_ = std::exchange(has_revoked_, false) ||
-                      (view_->is_leader && assignor_.needs_rebalance(configured, monotonic_ms()));
+    is_rebalancing_ = std::exchange(has_revoked_, false);
+    if (is_rebalancing_ || !view_->is_leader) return is_rebalancing_;
+    const bool is_newer = configured.offset > assigned_offset_;
+    assigned_offset_ = std::max(assigned_offset_, configured.offset);
+    is_rebalancing_ =
+        is_newer ? assignor_.needs_rebalance(configured.jobs, monotonic_ms()) : assignor_.is_overdue(monotonic_ms());
     return is_rebalancing_;
   }
 
@@ -125,8 +135,10 @@ class GroupMembership final : public Membership {
                    json["id"].text());
       workers.set(json["id"].text(), json["url"]);
     }
-    const Jobs configured = jobs_of(configs_.snapshot().connectors);
+    const ConfigStore::Snapshot snapshot = configs_.snapshot();
+    const Jobs configured = jobs_of(snapshot.connectors);
     const std::lock_guard lock(mutex_);
+    assigned_offset_ = snapshot.offset;
     kafka::GroupProtocol::Assignments assignments;
     for (const auto& [member, jobs] : assignor_.assign(configured, running, monotonic_ms()))
       assignments[member] =
@@ -138,10 +150,12 @@ class GroupMembership final : public Membership {
   }
 
   const WorkerConfig& config_;
+  const kafka::Runtime& runtime_;
   const ConfigStore& configs_;
   Logger log_;
-  std::mutex mutex_;  // the member's thread calls metadata() and assign()
+  std::mutex mutex_;  // the member's event loop calls metadata() and assign()
   Assignor assignor_;
+  std::int64_t assigned_offset_ = -1;  // of the config topic: its jobs are assigned, or a rebalance is requested
   ViewPtr view_ = std::make_shared<ClusterView>();
   bool is_rebalancing_ = false;
   bool has_revoked_ = false;
@@ -156,10 +170,10 @@ class StandaloneMembership final : public Membership {
       : view_(std::make_shared<ClusterView>(
             ClusterView{.is_leader = true, .leader_url = config.url, .workers = {{config.id, config.url}}})) {}
 
-  Result<ViewPtr> poll(kafka::Milliseconds limit, const Jobs& configured) override {
-    if (view_->jobs != configured) {
+  Result<ViewPtr> poll(kafka::Milliseconds limit, const ConfiguredJobs& configured) override {
+    if (std::exchange(offset_, configured.offset) != configured.offset) {
       const auto next = std::make_shared<ClusterView>(*view_);
-      next->jobs = configured;
+      next->jobs = configured.jobs;
       return view_ = next;
     }
     std::unique_lock lock(mutex_);
@@ -175,6 +189,7 @@ class StandaloneMembership final : public Membership {
 
  private:
   ViewPtr view_;
+  std::int64_t offset_ = -1;  // of its jobs
   std::mutex mutex_;
   std::condition_variable woken_;
   bool is_woken_ = true;
@@ -182,9 +197,9 @@ class StandaloneMembership final : public Membership {
 
 }  // namespace
 
-Result<std::unique_ptr<Membership>> make_group_membership(const WorkerConfig& config, const ConfigStore& configs,
-                                                          const Logger& log) {
-  auto membership = std::make_unique<GroupMembership>(config, configs, log);
+Result<std::unique_ptr<Membership>> make_group_membership(const WorkerConfig& config, const kafka::Runtime& runtime,
+                                                          const ConfigStore& configs, const Logger& log) {
+  auto membership = std::make_unique<GroupMembership>(config, runtime, configs, log);
   if (const auto opened = membership->open(); !opened) return std::unexpected(opened.error());
   return membership;
 }

@@ -21,19 +21,26 @@ struct ClusterView {
   Jobs waiting;                                // on the leader: for a worker that left
 };
 
+// The jobs of the config topic up to an offset.
+struct ConfiguredJobs {
+  Jobs jobs;
+  std::int64_t offset = -1;
+};
+
 class Membership {
  public:
   virtual ~Membership() = default;
   // Waits for up to `limit`, and returns the current view. Stop the jobs that it lacks before the next call.
-  virtual Result<std::shared_ptr<const ClusterView>> poll(kafka::Milliseconds limit, const Jobs& configured) = 0;
+  virtual Result<std::shared_ptr<const ClusterView>> poll(kafka::Milliseconds limit,
+                                                          const ConfiguredJobs& configured) = 0;
   // Ends the current or next poll(). For any thread.
   virtual void wake() = 0;
   virtual void leave() {}
 };
 
 // Connects at the first poll().
-Result<std::unique_ptr<Membership>> make_group_membership(const WorkerConfig& config, const ConfigStore& configs,
-                                                          const Logger& log);
+Result<std::unique_ptr<Membership>> make_group_membership(const WorkerConfig& config, const kafka::Runtime& runtime,
+                                                          const ConfigStore& configs, const Logger& log);
 std::unique_ptr<Membership> make_standalone_membership(const WorkerConfig& config);
 
 }  // namespace highwater::connect

@@ -1,10 +1,11 @@
 #include "services/connect/cluster/worker.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 
 namespace highwater::connect {
 namespace {
@@ -13,11 +14,15 @@ using ViewPtr = std::shared_ptr<const ClusterView>;
 
 constexpr Milliseconds tick{1000};
 constexpr Milliseconds request_limit{60'000};
+// A change of the configuration costs a rebalance and a pass over all jobs. So the more jobs there are, the more
+// changes are taken together, and creating connectors takes linear time.
+constexpr std::size_t jobs_per_ms_between_changes = 10;
 
 class WorkerThread final : public Worker {
  public:
   WorkerThread(WorkerConfig config, LogSink& sink, OnLogLevel on_log_level)
       : config_(std::move(config)),
+        runtime_(config_.runtime.value()),
         log_(sink, "org.apache.kafka.connect.runtime.Worker"),
         on_log_level_(std::move(on_log_level)),
         configs_(make_log(config_.config_topic,
@@ -25,19 +30,19 @@ class WorkerThread final : public Worker {
         offsets_(config_.is_standalone ? make_file_log(config_.offset_file) : make_log(config_.offset_topic, ""),
                  config_.offset_topic.topic),
         statuses_(make_log(config_.status_topic, "")),
-        environment_{config_, configs_, offsets_, statuses_, sink, [this] { membership_->wake(); }} {}
+        environment_{
+            config_, runtime_, configs_, offsets_, statuses_, sink, [this](const JobId& id) { on_status_change(id); }} {}
 
   ~WorkerThread() override { stop_logs(); }
 
   Result<void> start() override {
-    auto membership =
-        config_.is_standalone ? make_standalone_membership(config_) : make_group_membership(config_, configs_, log_);
-    if (!membership) return std::unexpected(membership.error());
-    membership_ = std::move(*membership);
-    return on_success(and_then(and_then(configs_.start({environment_.on_status_change, on_log_level_}),
-                                        [this] { return offsets_.start(); }),
-                               [this] { return statuses_.start(); }),
-                      [this] { thread_ = std::thread([this] { run(); }); });
+    HW_ASSIGN(membership_, config_.is_standalone ? make_standalone_membership(config_)
+                                                 : make_group_membership(config_, runtime_, configs_, log_));
+    HW_TRY(configs_.start({[this] { membership_->wake(); }, on_log_level_}));
+    HW_TRY(offsets_.start());
+    HW_TRY(statuses_.start(environment_.on_status_change));
+    thread_ = std::thread([this] { run(); });
+    return {};
   }
 
   void stop() override {
@@ -100,8 +105,20 @@ class WorkerThread final : public Worker {
   }
 
   Result<void> loaded_logs() const {
-    return and_then(configs_.log().ready(), [this] { return statuses_.log().ready(); });
+    HW_TRY(configs_.log().ready());
+    return statuses_.log().ready();
   }
+
+  Result<void> prepare_topics() {
+    HW_TRY(offsets_.log().create());
+    HW_TRY(statuses_.log().create());
+    return configs_.log().read_to_end();
+  }
+
+  void on_status_change(const JobId& id) {
+    if (jobs_.mark_changed(id)) membership_->wake();
+  }
+
   // Needs the mutex.
   std::string why_not_joined() const { return problem_.empty() ? "The worker has not joined its group yet" : problem_; }
 
@@ -123,8 +140,7 @@ class WorkerThread final : public Worker {
     for (;;) {
       const bool is_in_use = configs_.log().exists();
       if (is_in_use && loaded_logs()) {
-        const auto created = and_then(and_then(offsets_.log().create(), [this] { return statuses_.log().create(); }),
-                                      [this] { return configs_.log().read_to_end(); });
+        const auto created = prepare_topics();
         report(created);
         if (created) return true;
         if (!wait(tick)) return false;
@@ -141,12 +157,14 @@ class WorkerThread final : public Worker {
     while (wait({})) step();
     const ViewPtr last = view();
     jobs_.reconcile({}, {}, {});
-    if (!last->leader_url.empty()) jobs_.correct_statuses(configured_, {});
+    if (!last->leader_url.empty()) jobs_.correct_statuses(configured_.jobs, {});
     membership_->leave();
   }
 
+  // Without a change, its work does not depend on the number of jobs.
   void step() {
-    const auto polled = membership_->poll(tick, configured_);
+    const Milliseconds limit(std::clamp<std::int64_t>(next_step_ms_ - monotonic_ms(), 0, tick.count()));
+    const auto polled = membership_->poll(limit, configured_);
     const ViewPtr next = polled.value_or(std::make_shared<ClusterView>());
     bool has_changed = false;
     Jobs restarts;
@@ -155,11 +173,15 @@ class WorkerThread final : public Worker {
       restarts.swap(restarts_);
       ++restarts_taken_;
     });
+    next_step_ms_ = INT64_MAX;
     if (configs_.offset() != snapshot_.offset) {
-      snapshot_ = configs_.snapshot();
-      configured_ = jobs_of(snapshot_.connectors);
-      has_changed = true;
-      membership_->wake();  // the next poll() may have to rebalance
+      if (monotonic_ms() >= next_snapshot_ms_ || !restarts.empty()) {
+        take_snapshot();
+        has_changed = true;
+        next_step_ms_ = 0;  // the next poll() may have to rebalance
+      } else {
+        next_step_ms_ = next_snapshot_ms_;
+      }
     }
     if (has_changed || !restarts.empty()) jobs_.reconcile(snapshot_, *next, restarts);
     change([this] { restarts_done_ = restarts_taken_; });
@@ -167,19 +189,28 @@ class WorkerThread final : public Worker {
       report(std::unexpected(polled.error()));
       wait(tick);
     } else if (!next->leader_url.empty()) {
-      jobs_.publish(*next);
-      if (has_changed) next_upkeep_ms_ = 0;
-      if (monotonic_ms() >= next_upkeep_ms_) upkeep(*next);
+      if (has_changed) jobs_.correct_statuses(configured_.jobs, *next);
+      next_step_ms_ = std::min(next_step_ms_, jobs_.publish(configured_.jobs, *next));
+      if (has_changed || (needs_upkeep_ && monotonic_ms() >= next_upkeep_ms_)) upkeep(*next);
     }
   }
 
+  void take_snapshot() {
+    snapshot_ = configs_.snapshot();
+    configured_ = {jobs_of(snapshot_.connectors), snapshot_.offset};
+    next_snapshot_ms_ =
+        monotonic_ms() + static_cast<std::int64_t>(configured_.jobs.size() / jobs_per_ms_between_changes);
+  }
+
   void upkeep(const ClusterView& view) {
-    jobs_.correct_statuses(configured_, view);
-    report(view.is_leader ? writer_.complete(snapshot_.connectors) : Result<void>());
-    next_upkeep_ms_ = monotonic_ms() + tick.count() / 2;
+    const Result<void> completed = view.is_leader ? writer_.complete(snapshot_.connectors) : Result<void>();
+    report(completed);
+    needs_upkeep_ = !completed;
+    next_upkeep_ms_ = monotonic_ms() + (tick.count() / 2);
   }
 
   const WorkerConfig config_;
+  const kafka::Runtime runtime_;
   Logger log_;
   OnLogLevel on_log_level_;
   ConfigStore configs_;
@@ -192,8 +223,11 @@ class WorkerThread final : public Worker {
 
   // Only for the worker's thread.
   ConfigStore::Snapshot snapshot_;
-  Jobs configured_;
+  ConfiguredJobs configured_;
+  std::int64_t next_snapshot_ms_ = 0;
+  bool needs_upkeep_ = false;
   std::int64_t next_upkeep_ms_ = 0;
+  std::int64_t next_step_ms_ = 0;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

@@ -101,9 +101,12 @@ StatusStore::Statuses StatusStore::of_connector(const std::string& connector) co
   return {statuses_.lower_bound({connector}), statuses_.upper_bound({connector, INT32_MAX})};
 }
 
-StatusStore::Statuses StatusStore::all() const {
+std::vector<JobId> StatusStore::jobs() const {
   const std::lock_guard lock(mutex_);
-  return statuses_;
+  std::vector<JobId> ids;
+  ids.reserve(statuses_.size());
+  for (const auto& entry : statuses_) ids.push_back(entry.first);
+  return ids;
 }
 
 void StatusStore::put(const JobId& job, const std::optional<JobStatus>& status) {

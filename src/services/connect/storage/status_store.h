@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "foundation/json/json.h"
 #include "services/connect/storage/job.h"
@@ -51,7 +52,7 @@ class StatusStore {
 
   std::optional<JobStatus> find(const JobId& job) const;
   Statuses of_connector(const std::string& connector) const;
-  Statuses all() const;
+  std::vector<JobId> jobs() const;
   // These take effect when the record has been read back. Nothing removes the status.
   void put(const JobId& job, const std::optional<JobStatus>& status);
 

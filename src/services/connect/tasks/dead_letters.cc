@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "foundation/base/try.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -26,27 +28,26 @@ std::vector<std::pair<std::string, std::string>> context_headers(const TaskSpec&
 
 }  // namespace
 
-DeadLetters::DeadLetters(const TaskSpec& spec)
-    : spec_(spec), topic_(trim(spec.config->common.text("errors.deadletterqueue.topic.name"))) {}
+DeadLetters::DeadLetters(const TaskSpec& spec, const kafka::Runtime& runtime)
+    : spec_(spec), runtime_(runtime), topic_(trim(spec.config->common.text("errors.deadletterqueue.topic.name"))) {}
 
 TaskResult<> DeadLetters::connect() {
   const ConnectorConfig& config = *spec_.config;
   const auto replicas =
       static_cast<std::int16_t>(config.common.integer("errors.deadletterqueue.topic.replication.factor"));
-  if (auto exists = ensure_topic(config.admin, {.name = topic_, .partitions = 1, .replicas = replicas}); !exists)
-    return exists;
+  HW_TRY(ensure_topic(config.admin, runtime_, {.name = topic_, .partitions = 1, .replicas = replicas}));
   auto producer =
       kafka::Producer::open(with_defaults(config.producer, {{"client.id", "connector-dlq-producer-" + spec_.id.text()},
                                                             {"max.block.ms", "10000"},
-                                                            {"max.request.size", "16777216"}}));
+                                                            {"max.request.size", "16777216"}}),
+                            runtime_);
   if (!producer) return kafka_error("Connecting to the dead letter queue", producer.error());
   producer_ = std::move(*producer);
   return {};
 }
 
 TaskResult<> DeadLetters::send(const kafka::Received& record, const RecordError& error) {
-  if (!producer_)
-    if (auto connected = connect(); !connected) return connected;
+  if (!producer_) HW_TRY(connect());
   std::vector<kafka::Header> headers(record.headers.begin(), record.headers.end());
   const auto context = context_headers(spec_, record, error);
   if (spec_.config->common.flag("errors.deadletterqueue.context.headers.enable"))

@@ -11,7 +11,7 @@ namespace highwater::connect {
 
 class DeadLetters {
  public:
-  explicit DeadLetters(const TaskSpec& spec);
+  DeadLetters(const TaskSpec& spec, const kafka::Runtime& runtime);
 
   bool is_enabled() const { return !topic_.empty(); }
   // Sends the record as it was read.
@@ -25,10 +25,11 @@ class DeadLetters {
   TaskResult<> connect();
 
   const TaskSpec& spec_;
+  const kafka::Runtime& runtime_;
   std::string topic_;
   std::mutex mutex_;
   std::optional<kafka::Error> failure_;
-  std::optional<kafka::Producer> producer_;  // last: its thread uses the members above
+  std::optional<kafka::Producer> producer_;  // last: its callbacks use the members above
 };
 
 }  // namespace highwater::connect

@@ -29,6 +29,10 @@ class Pipeline {
   Result<Verdict, RecordError> transform(Record& record);
   // The result is valid until the next call, and while `record` is unchanged.
   Result<kafka::Record, RecordError> encode(const Record& record);
+  // Whether a converter calls a registry.
+  bool may_block() const {
+    return config_->key_converter.type->uses_registry || config_->value_converter.type->uses_registry;
+  }
   // Ends blocking calls. Any thread may call it.
   void cancel();
 

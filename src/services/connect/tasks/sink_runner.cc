@@ -1,85 +1,132 @@
-// Feeds a sink task from a consumer. The consumer stays in its group while the task is replaced after an error, so an
-// outage of the target causes no rebalance.
+// Feeds a sink task from a consumer. The consumer stays in its group during a back-off and while the task is replaced,
+// so an outage of the target causes no rebalance. Without records or uncommitted offsets, no step is scheduled.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <utility>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 #include "services/connect/tasks/dead_letters.h"
+#include "services/connect/tasks/sink_positions.h"
 #include "services/connect/tasks/task_runner.h"
 
 namespace highwater::connect {
 namespace {
 
-constexpr Milliseconds poll_limit{200};
-constexpr std::int64_t lag_interval_ms = 2000;
+constexpr std::int64_t lag_interval_ms = 250;
+constexpr std::int64_t held_lag_interval_ms = 2000;  // paused partitions are not fetched, so it takes a request
 constexpr std::int64_t recovery_commit_ms = 1000;
-constexpr std::int64_t default_poll_interval_ms = 300'000;  // the consumer's max.poll.interval.ms
+constexpr std::int64_t min_commit_repeat_ms = 100;
 
 class SinkRunner final : public TaskRunner, public SinkContext {
  public:
   using TaskRunner::TaskRunner;
 
   TaskResult<> reject(const Record& record, std::string_view reason) override {
-    const RecordError error{{.text = std::string(reason)}, "TASK_PUT", config().type->task_class};
-    return and_then(skip(*record.origin, error), [this] { return dead_letters_.flush(); });
-  }
-
-  TaskResult<> back_off(std::string_view reason, Milliseconds at_least) override {
-    if (auto waited = TaskRunner::back_off(reason, at_least); !waited || !holds_stale_records()) return waited;
-    return retriable(fmt::format("{} (the records are read again after max.poll.interval.ms)", reason));
+    HW_TRY(skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}));
+    return dead_letters_.flush();
   }
 
   void seek(const kafka::Partition& partition, const kafka::Position& position) override {
-    const std::int64_t offset = position.offset;
-    if (!consumer_->seek(partition, offset)) return;
-    progress_[partition] = {.safe = offset, .next = offset};
-    sought_.insert(partition);
+    if (!consumer_->seek_to(partition, position)) return;
+    progress_[partition] = {.topic_id = position.topic_id, .safe = position.offset, .next = position.offset};
   }
 
-  std::string topic_id(const kafka::Partition& /*partition*/) const override { return {}; }
+  std::string topic_id(const kafka::Partition& partition) const override {
+    const auto found = batch_.ends.find(partition);
+    return found != batch_.ends.end() ? found->second.topic_id : consumer_->topic_id(partition);
+  }
 
  private:
   struct Progress {
+    std::string topic_id;
     std::int64_t safe = 0;  // where a new task must resume
     std::int64_t next = 0;  // follows what the task was given
     std::int64_t committed = -1;
   };
 
-  TaskResult<> attempt() override {
-    TaskResult<> result = consumer_ ? TaskResult<>() : connect();
-    if (result) wait_until_resumed();
-    if (result && !is_stopping()) result = start_task();
-    while (result && !is_stopping()) result = step();
-    if (result && task_) result = commit();
-    if (result && task_) task_->close(assigned_);
-    task_.reset();
-    dead_letters_.close();
-    if (consumer_) rewind();
+  // One poll's records, until the task has accepted them. The consumer's positions are behind them meanwhile.
+  struct Batch {
+    std::shared_ptr<const kafka::Records> received;
+    std::map<kafka::Partition, kafka::Position> ends;  // follow the records
+    std::size_t decoded = 0;                           // of `received`
+    TaskResult<> failure;                              // of the record after the decoded ones, which is bad
+    std::vector<Record> records;
+
+    bool is_pending() const { return received != nullptr; }
+    void clear() {
+      records.clear();
+      *this = {.records = std::move(records)};
+    }
+  };
+
+  // -- Life cycle --
+
+  TaskResult<> start() override {
+    HW_TRY(connect());
+    is_replacement_ = is_recovering();
+    if (is_replacement_) commit_at_ms_ = monotonic_ms() + recovery_commit_ms;
+    return start_task();
+  }
+
+  TaskResult<> start_task() {
+    HW_ASSIGN(task_, blocking([this] { return config().type->start_sink(config().own, *this); }));
+    return assigned_.empty() ? TaskResult<>() : blocking([this] { return task_->open(assigned_); });
+  }
+
+  TaskResult<> release(bool after_error) override {
+    TaskResult<> result;
+    if (task_ && !after_error) result = commit();
+    if (task_ && !after_error && result) blocking([this] { task_->close(assigned_); });
+    drop_task();
     return result;
   }
 
-  void finish() override { consumer_.reset(); }
-
-  void while_waiting() override {
+  void drop_task() {
+    blocking([this] { task_.reset(); });
+    dead_letters_.close();
+    batch_.clear();
+    closing_.clear();
+    commit_at_ms_ = never;
     if (!consumer_) return;
-    if (!task_ && !is_starting_) static_cast<void>(consumer_->poll(Milliseconds(1)));  // all partitions are paused
-    measure_lag();
+    set_reading(false);
+    rewind();
+  }
+
+  void rewind() {
+    for (auto& [partition, progress] : progress_) {
+      progress.next = progress.safe;
+      // It fails only if the partition is no longer assigned.
+      static_cast<void>(consumer_->seek_to(partition, {progress.topic_id, progress.safe}));
+    }
+  }
+
+  void finish() override {
+    if (consumer_) static_cast<void>(consumer_->close());
+    consumer_.reset();
+    assigned_.clear();
+    unverified_.clear();
+    progress_.clear();
+    has_joined_ = is_consumer_broken_ = false;
   }
 
   TaskResult<> connect() {
+    if (is_consumer_broken_) finish();
+    if (consumer_) return {};
     kafka::Config settings = with_defaults(config().consumer, {{"client.id", "connector-consumer-" + spec_.id.text()},
                                                                {"auto.offset.reset", "earliest"},
+                                                               {"allow.auto.create.topics", "false"},
                                                                {"isolation.level", "read_committed"},
                                                                {"fetch.max.bytes", "4194304"},
                                                                {"default.api.timeout.ms", "10000"}});
     settings["group.id"] = config().group();
     settings["enable.auto.commit"] = "false";
-    auto consumer = kafka::Consumer::open(settings);
+    auto consumer = kafka::Consumer::open(settings, environment_.runtime);
     if (!consumer) return kafka_error("Creating the consumer", consumer.error());
+    consumer->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
     const kafka::OnRebalance listener{.assigned = [this](const auto& added) { on_assigned(added); },
                                       .revoked = [this](const auto& removed) { on_revoked(removed); },
                                       .lost = [this](const auto& removed) { on_lost(removed); }};
@@ -87,56 +134,86 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     const auto subscribed = topics.empty() ? consumer->subscribe_pattern(config().common.text("topics.regex"), listener)
                                            : consumer->subscribe(topics, listener);
     if (!subscribed) return kafka_error("Subscribing", subscribed.error());
+    consumer->on_ready(waker());
     consumer_ = std::move(*consumer);
     return {};
   }
 
-  void wait_until_resumed() {
-    for (; is_paused(); wait(poll_limit)) {
-      set_state(JobState::paused);
-      while_waiting();
+  void set_reading(bool reads) {
+    if (std::exchange(is_reading_, reads) == reads) return;
+    static_cast<void>(reads ? consumer_->resume(assigned_) : consumer_->pause(assigned_));
+    lag_at_ms_ = 0;
+  }
+
+  // -- Steps --
+
+  Delay run() override {
+    // The poll shows that the partitions of a pending batch are still ours.
+    if (batch_.is_pending()) {
+      set_reading(false);
+      HW_TRY(poll());
     }
-  }
-
-  TaskResult<> start_task() {
-    callback_result_ = {};
-    is_starting_ = true;
-    auto task = config().type->start_sink(config().own, *this);
-    is_starting_ = false;
-    if (!task) return std::unexpected(task.error());
-    task_ = std::move(*task);
-    next_commit_ms_ = monotonic_ms() + (is_retrying() ? recovery_commit_ms : worker().commit_interval_ms);
-    return assigned_.empty() ? TaskResult<>() : task_->open(assigned_);
-  }
-
-  void rewind() {
-    set_reading(State::held);
-    for (auto& [partition, progress] : progress_) {
-      progress.next = progress.safe;
-      static_cast<void>(consumer_->seek(partition, progress.safe));  // fails only if it is no longer assigned
+    if (!task_) HW_TRY(start_task());
+    if (!batch_.is_pending()) {
+      set_reading(true);
+      HW_ASSIGN(kafka::Records records, poll());
+      HW_ASSIGN(const bool is_usable, accept(std::move(records)));
+      if (!is_usable) return kafka::Task::at_once;
     }
+    const bool has_records = batch_.is_pending();
+    HW_TRY(deliver());
+    if (monotonic_ms() >= commit_at_ms_) {
+      if (!has_records) skip_markers();
+      HW_TRY(commit());
+    }
+    const std::int64_t lag_at_ms = update_lag();
+    if (has_records) return kafka::Task::at_once;
+    return std::min(time_until(std::min(commit_at_ms_, lag_at_ms)), task_->idle_limit());
   }
 
-  enum class State : std::uint8_t { held, reading };
-  void set_reading(State state) {
-    if (std::exchange(state_, state) == state) return;
-    static_cast<void>(state == State::held ? consumer_->pause(assigned_) : consumer_->resume(assigned_));
+  Delay hold() override {
+    if (is_paused()) HW_TRY(connect());
+    if (!consumer_ || is_consumer_broken_) return kafka::Task::until_woken;
+    const bool was_reading = is_reading_;
+    set_reading(false);
+    if (task_ && (was_reading || monotonic_ms() >= commit_at_ms_)) HW_TRY(commit());
+    HW_TRY(poll());
+    measure_held_lag();
+    return time_until(lag_at_ms_);
   }
 
-  // The consumer has left its group. Another task may have written newer records, which these would overwrite.
-  bool holds_stale_records() const {
-    const auto given = config().consumer.find("max.poll.interval.ms");
-    const auto limit = given == config().consumer.end() ? std::nullopt : whole_number<std::int64_t>(given->second);
-    return is_delivering_ && monotonic_ms() - polled_ms_ >= limit.value_or(default_poll_interval_ms);
+  TaskResult<kafka::Records> poll() {
+    auto polled = consumer_->poll(Milliseconds(0));
+    close_revoked();
+    HW_TRY(std::exchange(callback_result_, {}));
+    if (!polled) {
+      is_consumer_broken_ = true;
+      return kafka_error("Reading", polled.error());
+    }
+    const std::optional<kafka::Error> trouble = polled->empty() ? consumer_->trouble() : std::nullopt;
+    if (trouble && !trouble->is_transient()) return kafka_error("Reading", *trouble);
+    if (!deleted_topics_.empty()) {
+      report_kafka_trouble(fmt::format("Topic {} was deleted; waiting for a new one", *deleted_topics_.begin()));
+    } else {
+      report_kafka_trouble(trouble ? trouble->text : "");
+    }
+    return std::move(*polled);
   }
+
+  // -- Callbacks within the consumer's poll() --
 
   bool has_usable_task() const { return task_ && callback_result_; }
 
   void on_assigned(const kafka::Partitions& added) {
+    close_revoked();
+    has_joined_ = true;
     assigned_.insert(added.begin(), added.end());
-    if (state_ == State::held) static_cast<void>(consumer_->pause(added));
-    if (has_usable_task() && !added.empty()) callback_result_ = task_->open(added);
-    next_lag_ms_ = 0;
+    unverified_.insert(added.begin(), added.end());
+    for (const kafka::Partition& partition : added) deleted_topics_.erase(partition.topic);
+    positions_.on_assigned(added);
+    if (!is_reading_) static_cast<void>(consumer_->pause(added));
+    if (has_usable_task() && !added.empty()) callback_result_ = blocking([&] { return task_->open(added); });
+    lag_at_ms_ = 0;
   }
 
   void on_revoked(const kafka::Partitions& removed) {
@@ -145,104 +222,167 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
   void on_lost(const kafka::Partitions& removed) {
-    if (has_usable_task() && !removed.empty()) task_->close(removed);
+    bool is_in_batch = false;
     for (const kafka::Partition& partition : removed) {
       assigned_.erase(partition);
+      unverified_.erase(partition);
       progress_.erase(partition);
+      closing_.insert(partition);
+      is_in_batch = is_in_batch || batch_.ends.contains(partition);
+    }
+    // Another task may write newer records, which these would overwrite.
+    if (is_in_batch) drop_task();
+  }
+
+  // Not earlier, because the cause may be a deleted topic, whose event comes next and saves what is buffered.
+  void close_revoked() {
+    const kafka::Partitions removed = std::exchange(closing_, {});
+    if (has_usable_task() && !removed.empty()) blocking([&] { task_->close(removed); });
+  }
+
+  kafka::Result<void> on_topic_event(const kafka::TopicEvent& event) {
+    using enum kafka::TopicEvent::Kind;
+    if (event.kind == partitions_added) return {};
+    if (event.kind != offset_missing && has_usable_task())
+      callback_result_ = blocking([&] { return task_->drain(event.partition); });
+    if (event.kind == deleted || event.kind == recreated) {
+      on_topic_gone(event);
+      return {};
+    }
+    TaskResult<> handled = positions_.handle(*consumer_, event);
+    if (handled) {
+      progress_.erase(event.partition);
+      return {};
+    }
+    // The partition now gives no records, so the next attempt needs a new consumer.
+    is_consumer_broken_ = true;
+    callback_result_ = handled;
+    return std::unexpected(kafka::Error{.text = handled.error().text});
+  }
+
+  void on_topic_gone(const kafka::TopicEvent& event) {
+    const std::string& topic = event.partition.topic;
+    progress_.erase(event.partition);
+    if (assigned_.contains(event.partition)) unverified_.insert(event.partition);
+    lag_at_ms_ = 0;
+    if (event.kind == kafka::TopicEvent::Kind::recreated) {
+      deleted_topics_.erase(topic);
+    } else if (config().common.list("topics").empty()) {
+      warn(event.text);  // a pattern needs no particular topic
+    } else {
+      deleted_topics_.insert(topic);
     }
   }
 
-  TaskResult<> step() {
-    const bool pauses = is_paused();
-    if (pauses && state_ == State::reading)
-      if (auto committed = commit(); !committed) return committed;
-    set_reading(pauses ? State::held : State::reading);
-    set_state(pauses ? JobState::paused : JobState::running);
-    auto polled = consumer_->poll(poll_limit);
-    polled_ms_ = monotonic_ms();
-    if (!polled) return callback_result_ ? kafka_error("Reading", polled.error()) : callback_result_;
-    const auto records = std::make_shared<const kafka::Records>(std::move(*polled));
-    const kafka::Offsets ends = note_received(*records);
-    if (!callback_result_) return callback_result_;
-    if (!pauses)
-      if (auto delivered = deliver(records, ends); !delivered) return delivered;
-    report_kafka_trouble(records->empty() ? consumer_->trouble().value_or(kafka::Error{}).text : "");
-    measure_lag();
-    return monotonic_ms() >= next_commit_ms_ ? commit() : TaskResult<>();
-  }
+  // -- Records --
 
-  // Returns the offsets that follow the records.
-  kafka::Offsets note_received(const kafka::Records& records) {
-    kafka::Offsets ends;
+  // Makes the records the batch. Returns false if they were dropped, because a partition had to be moved.
+  TaskResult<bool> accept(kafka::Records records) {
+    std::map<kafka::Partition, kafka::Position> starts, ends;
     for (const kafka::Received* first = records.begin(); first != records.end();) {
       const auto* end = std::find_if(first, records.end(), [&](const kafka::Received& record) {
         return record.partition != first->partition || record.topic != first->topic;
       });
       const kafka::Partition partition{std::string(first->topic), first->partition};
-      Progress& progress = progress_.try_emplace(partition, first->offset, first->offset).first->second;
-      progress.safe = std::min(progress.safe, first->offset);  // after an offset reset
-      ends[partition] = std::prev(end)->offset + 1;
-      track_topic(partition.topic);
+      const std::string id = consumer_->topic_id(partition);
+      Progress& progress = progress_.try_emplace(partition, id, first->offset, first->offset).first->second;
+      if (progress.topic_id != id || first->offset < progress.next) progress = {id, first->offset, first->offset};
+      starts.try_emplace(partition, id, first->offset);
+      ends[partition] = {id, std::prev(end)->offset + 1};
       first = end;
     }
+    if (starts.empty()) return verify_idle_partitions();
+    bool is_usable = true;
+    for (const auto& [partition, start] : starts) {
+      HW_ASSIGN(const bool stays, verify(partition, start, true));
+      is_usable = is_usable && stays;
+      track_topic(partition.topic);
+    }
+    if (!is_usable) {
+      for (const auto& [partition, start] : starts)
+        static_cast<void>(consumer_->seek_to(partition, {start.topic_id, progress_[partition].next}));
+      return false;
+    }
     counters_.read += static_cast<std::int64_t>(records.size());
-    return ends;
+    batch_.received = std::make_shared<const kafka::Records>(std::move(records));
+    batch_.ends = std::move(ends);
+    return true;
   }
 
-  TaskResult<> deliver(const std::shared_ptr<const kafka::Records>& records, const kafka::Offsets& ends) {
-    const std::int64_t retries = counters_.retries;
-    is_delivering_ = true;
-    sought_.clear();
-    bad_record_ = nullptr;
-    TaskResult<> result;
-    for (const kafka::Received& received : *records)
-      if (result = add_to_batch({records, &received}); !result) break;
-    if (auto flushed = dead_letters_.flush(); !flushed || (!result && holds_stale_records())) {
-      if (!flushed) result = std::move(flushed);
-      bad_record_ = nullptr;
-      batch_.clear();
+  // Returns false if the partition was moved.
+  TaskResult<bool> verify(const kafka::Partition& partition, const kafka::Position& position, bool has_records) {
+    if (!positions_.is_verified(partition, position.topic_id, has_records)) {
+      HW_ASSIGN(const auto moved,
+                blocking([&] { return positions_.verify(*consumer_, partition, position, has_records); }));
+      if (moved) {
+        seek(partition, {position.topic_id, *moved});
+        return false;
+      }
     }
-    // The records before a bad one are written, so the task stops exactly there.
-    auto put = task_->put(batch_);
-    while (!put && put.error().kind == TaskError::Kind::repeatable) {
-      put = back_off(put.error().text, put.error().retry_after);
-      if (put) put = task_->put(batch_);
+    unverified_.erase(partition);
+    return true;
+  }
+
+  TaskResult<bool> verify_idle_partitions() {
+    if (unverified_.empty() || monotonic_ms() < lag_at_ms_) return true;
+    for (const kafka::Partition& partition : kafka::Partitions(unverified_)) {
+      if (!consumer_->lag(partition)) continue;  // position() could wait
+      const auto offset = consumer_->position(partition);
+      if (!offset) continue;
+      HW_ASSIGN(const bool stays, verify(partition, {consumer_->topic_id(partition), *offset}, false));
+      if (!stays) return false;
     }
-    if (put) counters_.written += static_cast<std::int64_t>(batch_.size());
+    return true;
+  }
+
+  // After a repeatable error, the next call continues.
+  TaskResult<> deliver() {
+    if (batch_.is_pending()) HW_TRY(decode());
+    is_in_put_ = true;
+    const auto put = blocking([this] { return task_->put(batch_.records); });
+    is_in_put_ = false;
+    if (!put || !batch_.is_pending()) return put;
+    counters_.written += static_cast<std::int64_t>(batch_.records.size());
+    if (!batch_.failure) return commit_before_failure();
+    for (const auto& [partition, end] : batch_.ends) advance(partition, end.offset);
     batch_.clear();
-    is_delivering_ = false;
-    if (!put) return put;
-    if (!result) return commit_before_failure(*records, result);
-    for (const auto& [partition, end] : ends)
-      if (!sought_.contains(partition)) progress_[partition].next = end;
-    if (counters_.retries != retries) recovered();
-    if (lag_ > 0) set_lag(lag_ = std::max<std::int64_t>(0, lag_ - std::ssize(*records)), {});
+    commit_at_ms_ =
+        std::min(commit_at_ms_, monotonic_ms() + (is_replacement_ ? recovery_commit_ms : worker().commit_interval_ms));
+    // The error that replaced the task may come only from flush().
+    if (!is_replacement_) on_progress();
+    has_unreported_progress_ = is_replacement_;
     return {};
   }
 
-  TaskResult<> commit_before_failure(const kafka::Records& records, const TaskResult<>& failure) {
-    if (bad_record_ == nullptr) return failure;
-    for (const kafka::Received* record = records.begin(); record != bad_record_; ++record)
-      if (const kafka::Partition partition{std::string(record->topic), record->partition}; !sought_.contains(partition))
-        progress_[partition].next = record->offset + 1;
-    static_cast<void>(commit());
-    return failure;
+  void advance(const kafka::Partition& partition, std::int64_t offset) {
+    const auto found = progress_.find(partition);
+    if (found != progress_.end() && found->second.topic_id == topic_id(partition)) found->second.next = offset;
   }
 
-  TaskResult<> add_to_batch(std::shared_ptr<const kafka::Received> origin) {
-    const kafka::Received& received = *origin;
-    Record& record = batch_.emplace_back();
-    record.origin = std::move(origin);
-    auto decoded = pipeline_.decode(received, record);
-    TaskResult<> result;
-    while (result && !decoded && decoded.error().error.is_retriable())
-      if (result = back_off(decoded.error().describe(), {}); result) decoded = pipeline_.decode(received, record);
-    const auto verdict = decoded ? pipeline_.transform(record) : std::unexpected(decoded.error());
-    if (verdict && *verdict == Verdict::keep) return {};
-    if (result && !verdict) result = skip(received, verdict.error());
-    if (!result) bad_record_ = &received;
-    batch_.pop_back();
-    return result;
+  // The records before a bad one are written, so the task stops exactly there.
+  TaskResult<> commit_before_failure() {
+    for (const kafka::Received& record : std::span(batch_.received->begin(), batch_.decoded))
+      advance({std::string(record.topic), record.partition}, record.offset + 1);
+    static_cast<void>(commit());
+    return batch_.failure;
+  }
+
+  TaskResult<> decode() {
+    std::optional<kafka::BlockingScope> scope;
+    if (pipeline_.may_block()) scope.emplace();
+    for (; batch_.failure && batch_.decoded < batch_.received->size(); batch_.decoded += batch_.failure ? 1 : 0) {
+      const kafka::Received& received = batch_.received->begin()[batch_.decoded];
+      Record& record = batch_.records.emplace_back();
+      record.origin = {batch_.received, &received};
+      const auto decoded = pipeline_.decode(received, record);
+      const auto verdict = decoded ? pipeline_.transform(record) : std::unexpected(decoded.error());
+      if (verdict && *verdict == Verdict::keep) continue;
+      batch_.records.pop_back();
+      if (verdict) continue;
+      if (verdict.error().error.is_retriable()) return repeatable(verdict.error().describe());
+      batch_.failure = skip(received, verdict.error());
+    }
+    return dead_letters_.flush();
   }
 
   TaskResult<> skip(const kafka::Received& record, const RecordError& error) {
@@ -259,22 +399,48 @@ class SinkRunner final : public TaskRunner, public SinkContext {
                                 record.value.value_or("null").substr(0, 4000)));
   }
 
+  // -- Offsets --
+
+  // Otherwise retention of a final transaction marker would look like lost records.
+  void skip_markers() {
+    for (auto& [partition, progress] : progress_) {
+      if (!consumer_->lag(partition) || consumer_->topic_id(partition) != progress.topic_id) continue;
+      progress.next = std::max(progress.next, consumer_->position(partition).value_or(0));
+    }
+  }
+
   TaskResult<> commit() {
-    next_commit_ms_ = monotonic_ms() + worker().commit_interval_ms;
+    commit_at_ms_ = never;
     kafka::Offsets offsets;
     for (const auto& [partition, progress] : progress_) offsets[partition] = progress.next;
-    if (auto flushed = task_->flush(offsets); !flushed) return flushed;
-    recovered();
+    if (auto flushed = blocking([&] { return task_->flush(offsets); }); !flushed)
+      return flushed.error().is_retriable() ? retriable(flushed.error().text) : flushed;
+    if (!batch_.is_pending()) {
+      is_replacement_ = false;
+      if (std::exchange(has_unreported_progress_, false)) on_progress();
+      on_success();
+    }
     std::erase_if(offsets, [this](const auto& entry) {
       const auto found = progress_.find(entry.first);
-      return found == progress_.end() || entry.second > found->second.next || entry.second == found->second.committed;
+      if (found == progress_.end() || entry.second > found->second.next) return true;
+      found->second.safe = entry.second;
+      return entry.second == found->second.committed ||
+             !positions_.is_verified(entry.first, found->second.topic_id, false);
     });
-    if (offsets.empty() || is_cancelled()) return {};
-    for (const auto& [partition, offset] : offsets) progress_[partition].safe = offset;
-    if (const auto committed = consumer_->commit(offsets); !committed) {
-      const std::string text = "Committing offsets failed and will be repeated: " + committed.error().text;
-      log().warn("{}", text);
-      record_error(text);
+    if (!offsets.empty() && !is_cancelled()) HW_TRY(commit_offsets(offsets));
+    const auto is_buffered = [](const auto& entry) { return entry.second.safe < entry.second.next; };
+    if (std::ranges::any_of(progress_, is_buffered)) commit_later();
+    return {};
+  }
+
+  TaskResult<> commit_offsets(const kafka::Offsets& offsets) {
+    const auto committed = consumer_->commit(offsets);
+    if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
+    const TaskResult<> stored = committed ? blocking([&] { return positions_.store(offsets); })
+                                          : kafka_error("Committing offsets", committed.error());
+    if (!stored) {
+      warn(stored.error().text + "; it will be repeated");
+      commit_later();
       return {};
     }
     for (const auto& [partition, offset] : offsets) progress_[partition].committed = offset;
@@ -282,35 +448,63 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return {};
   }
 
-  void measure_lag() {
-    if (monotonic_ms() < next_lag_ms_ || consumer_->trouble() || is_stopping()) return;
-    const auto ends = assigned_.empty() ? kafka::Offsets() : consumer_->offsets_for(assigned_, kafka::latest);
-    next_lag_ms_ = monotonic_ms() + lag_interval_ms;
-    if (!ends) return;
+  void commit_later() {
+    commit_at_ms_ =
+        std::min(commit_at_ms_, monotonic_ms() + std::max(worker().commit_interval_ms, min_commit_repeat_ms));
+  }
+
+  // -- Lag --
+
+  // Returns when to call it again even without records.
+  std::int64_t update_lag() {
+    const std::int64_t now = monotonic_ms();
+    if (now < lag_at_ms_) return lag_at_ms_;
+    lag_at_ms_ = now + lag_interval_ms;
+    if (!has_joined_) return never;
+    std::int64_t lag = 0;
+    for (const kafka::Partition& partition : assigned_) {
+      const std::optional<std::int64_t> behind = consumer_->lag(partition);
+      // Nothing announces the end of a fetch without records.
+      if (!behind) return consumer_->trouble() ? now + held_lag_interval_ms : lag_at_ms_;
+      lag += *behind;
+    }
+    set_lag(lag, {});
+    return unverified_.empty() && lag == 0 ? never : now + held_lag_interval_ms;
+  }
+
+  void measure_held_lag() {
+    if (monotonic_ms() < lag_at_ms_) return;
+    const bool can_ask = has_joined_ && !consumer_->trouble() && !is_stopping();
+    const auto ends =
+        can_ask && !assigned_.empty() ? consumer_->offsets_for(assigned_, kafka::latest) : kafka::Offsets();
+    lag_at_ms_ = monotonic_ms() + held_lag_interval_ms;
+    if (!can_ask || !ends) return;
     std::int64_t lag = 0;
     for (const auto& [partition, end] : *ends) {
-      // Only the consumer's position skips transaction markers, but it is ahead while a batch is being delivered.
-      const bool is_pending = is_delivering_ && progress_.contains(partition);
+      // Only the consumer's position skips transaction markers, but it is ahead of a pending batch.
+      const bool is_pending = batch_.ends.contains(partition) && progress_.contains(partition);
       const auto position = is_pending ? progress_[partition].next : consumer_->position(partition);
       if (!position) return;
       lag += std::max<std::int64_t>(0, end - *position);
     }
-    set_lag(lag_ = lag, {});
+    set_lag(lag, {});
   }
 
-  DeadLetters dead_letters_{spec_};
+  DeadLetters dead_letters_{spec_, environment_.runtime};
+  SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); }};
   kafka::Partitions assigned_;
-  kafka::Partitions sought_;  // by the task, during the current put()
-  std::map<kafka::Partition, Progress> progress_;
-  State state_ = State::held;
-  bool is_starting_ = false;
-  bool is_delivering_ = false;
-  std::int64_t lag_ = 0;  // counted down between measurements
-  std::int64_t next_lag_ms_ = 0;
-  std::int64_t polled_ms_ = 0;
-  std::vector<Record> batch_;
-  const kafka::Received* bad_record_ = nullptr;  // where the current batch ended with an error
-  TaskResult<> callback_result_;                 // of the calls to the task within poll()
+  kafka::Partitions unverified_;                   // of assigned_: not yet compared with the stored positions
+  kafka::Partitions closing_;                      // no longer assigned, but still open in the task
+  std::map<kafka::Partition, Progress> progress_;  // of assigned_, from their first record or seek
+  std::set<std::string> deleted_topics_;           // of the key `topics`
+  Batch batch_;                                    // pending only with a task
+  bool is_reading_ = false;                        // otherwise all of assigned_ is paused
+  bool has_joined_ = false;
+  bool is_consumer_broken_ = false;
+  bool is_replacement_ = false;  // the task was created after an error, and has not flushed yet
+  bool has_unreported_progress_ = false;
+  std::int64_t lag_at_ms_ = 0;
+  TaskResult<> callback_result_;  // of the calls within poll()
   std::unique_ptr<SinkTask> task_;
   std::optional<kafka::Consumer> consumer_;
 };

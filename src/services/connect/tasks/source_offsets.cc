@@ -1,6 +1,6 @@
 #include "services/connect/tasks/source_offsets.h"
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/try.h"
 
 namespace highwater::connect {
 
@@ -22,18 +22,19 @@ Result<std::shared_ptr<OffsetStore>> open_offset_store(const TaskEnvironment& en
   options.on_failure = {};
   const Logger log(environment.log, "org.apache.kafka.connect.storage.KafkaOffsetBackingStore");
   auto store = std::make_shared<OffsetStore>(make_topic_log(std::move(options), log), topic, &environment.offsets);
-  return on_success(store->start(), [&] { return store; });
+  HW_TRY(store->start());
+  return store;
 }
 
 std::string transactional_id(const WorkerConfig& worker, const JobId& task) { return worker.group + "-" + task.text(); }
 
-Result<void> fence_tasks(const WorkerConfig& worker, const ConnectorConfig& config, int count) {
+Result<void> fence_tasks(const TaskEnvironment& environment, const ConnectorConfig& config, int count) {
   kafka::Config settings = config.producer;
   settings["max.block.ms"] = "10000";
   for (int task = 0; task < count; ++task) {
-    settings["transactional.id"] = transactional_id(worker, {config.common.text("name"), task});
-    const auto fenced = and_then(kafka::Producer::open(settings),
-                                 [](kafka::Producer&& producer) { return producer.init_transactions(); });
+    settings["transactional.id"] = transactional_id(environment.worker, {config.common.text("name"), task});
+    auto producer = kafka::Producer::open(settings, environment.runtime);
+    const auto fenced = producer ? producer->init_transactions() : std::unexpected(producer.error());
     if (!fenced) return failure("Fencing the earlier tasks failed: " + fenced.error().text);
   }
   return {};

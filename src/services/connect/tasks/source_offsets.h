@@ -14,6 +14,6 @@ Result<std::shared_ptr<OffsetStore>> open_offset_store(const TaskEnvironment& en
 
 std::string transactional_id(const WorkerConfig& worker, const JobId& task);
 // Ends the producers and open transactions of the first `count` tasks.
-Result<void> fence_tasks(const WorkerConfig& worker, const ConnectorConfig& config, int count);
+Result<void> fence_tasks(const TaskEnvironment& environment, const ConnectorConfig& config, int count);
 
 }  // namespace highwater::connect

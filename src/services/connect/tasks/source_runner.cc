@@ -1,12 +1,15 @@
 // Writes the records of a source task to Kafka. Offsets are stored after their records are acknowledged or, with
-// exactly-once support, in the same transaction.
+// exactly-once support, in the same transaction. While Kafka takes no records, the batch waits without a thread.
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
+#include <map>
+#include <utility>
 #include <vector>
 
-#include "services/connect/api/and_then.h"
+#include "foundation/base/backoff.h"
+#include "foundation/base/try.h"
+#include "protocol/api/error_code.h"
 #include "services/connect/api/value_text.h"
 #include "services/connect/tasks/source_offsets.h"
 #include "services/connect/tasks/task_runner.h"
@@ -15,11 +18,21 @@ namespace highwater::connect {
 namespace {
 
 constexpr Milliseconds wait_step{1000};
-constexpr std::int64_t stall_ms = 5000;  // without an acknowledgement, before the status says so
+constexpr std::int64_t stall_ms = 3000;  // without an acknowledgement, before the status says so
+constexpr Duration longest_stall_delay = Duration::from_seconds(10);
 constexpr std::int64_t transaction_margin_ms = 60'000;
 
 bool matches_any(const std::vector<Regex>& patterns, std::string_view topic) {
   return std::ranges::any_of(patterns, [&](const Regex& pattern) { return pattern.matches(topic).value_or(false); });
+}
+
+// Other permanent errors, such as a missing permission, would hit every record.
+bool blames_record(const kafka::Error& error) {
+  using enum api::ErrorCode;
+  constexpr api::ErrorCode codes[] = {message_too_large, record_list_too_large, invalid_record, invalid_timestamp,
+                                      invalid_topic_exception};
+  return (error.kind == kafka::Error::Kind::config && error.code == 0) ||
+         std::ranges::count(codes, error.code, [](api::ErrorCode code) { return api::wire_code(code); }) > 0;
 }
 
 class SourceRunner final : public TaskRunner, public SourceContext {
@@ -34,29 +47,61 @@ class SourceRunner final : public TaskRunner, public SourceContext {
   TaskResult<> reject(std::string_view reason) override { return tolerate(std::string(reason)); }
 
  private:
-  TaskResult<> attempt() override {
-    for (; is_paused(); wait(Milliseconds(100))) set_state(JobState::paused);
-    if (is_stopping()) return {};
-    set_state(JobState::running);
-    TaskResult<> result = and_then(connect(), [this] { return start_task(); });
-    while (result && !is_stopping()) result = is_paused() ? idle() : step();
+  // False if Kafka has not taken the records in time, and the call must be repeated.
+  using Done = TaskResult<bool>;
+
+  // -- Life cycle --
+
+  TaskResult<> start() override {
+    HW_TRY(connect());
+    if (!store_) {
+      auto store = open_offset_store(environment_, config());
+      if (!store) return fatal(store.error().text);
+      store_ = std::move(*store);
+    }
+    const kafka::BlockingScope scope;
+    if (const auto created = store_->log().create(); !created)
+      return store_error("Creating the offset topic", created.error());
+    auto offsets = store_->read(spec_.id.connector);
+    if (!offsets) return store_error("Reading the offsets", offsets.error());
+    start_offsets_ = std::move(*offsets);
+    HW_ASSIGN(task_, config().type->start_source(config().own, *this));
+    commit_at_ms_ = monotonic_ms() + commit_interval_ms();
+    started_ms_ = progress_ms_ = monotonic_ms();
+    return {};
+  }
+
+  std::unexpected<TaskError> store_error(std::string_view action, const Failure& error) const {
+    std::string text = fmt::format("{} failed: {}", action, error.text);
+    return store_->log().is_failure_permanent() ? fatal(std::move(text)) : retriable(std::move(text));
+  }
+
+  TaskResult<> release(bool after_error) override {
     // A batch was sent completely before its offsets became pending, so they are valid even after an error.
-    if (!result) task_.reset();
-    if (producer_ && (!is_transactional_ || (result && boundary_ != "connector")))
-      if (auto committed = commit(); !committed && result) result = std::move(committed);
-    task_.reset();
+    if (after_error) blocking([this] { task_.reset(); });
+    const bool has_whole_batches = !after_error && !has_batch_ && boundary_ != "connector";
+    Done done = true;
+    if (producer_ && (!is_transactional_ || has_whole_batches)) {
+      const std::int64_t deadline_ms = is_stopping() ? never : monotonic_ms() + stall_ms;
+      do {
+        done = commit();
+      } while (done && !*done && !is_cancelled() && monotonic_ms() < deadline_ms);
+    }
+    blocking([this] { task_.reset(); });
     if (producer_) producer_->close(is_in_transaction_ && !is_cancelled() ? wait_step : Milliseconds());
     producer_.reset();
     pending_.clear();
     failures_.clear();
-    is_in_transaction_ = has_lost_records_ = false;
-    return result;
+    topic_ids_.clear();
+    batch_ = {};
+    end_stall();
+    has_batch_ = is_committing_ = has_sent_offsets_ = is_in_transaction_ = has_lost_records_ = false;
+    if (done && !*done) return retriable("Kafka has not acknowledged the last records");
+    return done ? TaskResult<>() : std::unexpected(done.error());
   }
 
-  void finish() override { store_.reset(); }
-
-  void while_waiting() override {
-    if (task_ && !is_polling_) task_->keep_alive();
+  void finish() override {
+    blocking([this] { store_.reset(); });
   }
 
   std::int64_t commit_interval_ms() const {
@@ -74,219 +119,321 @@ class SourceRunner final : public TaskRunner, public SourceContext {
       settings.emplace("transaction.timeout.ms",
                        std::to_string(transaction_margin_ms + (boundary_ == "interval" ? commit_interval_ms() : 0)));
     }
-    auto producer = kafka::Producer::open(settings);
+    auto producer = kafka::Producer::open(settings, environment_.runtime);
     if (!producer) return kafka_error("Creating the producer", producer.error());
     producer_ = std::move(*producer);
     if (!is_transactional_) return {};
     if (const auto fenced = producer_->init_transactions(); !fenced)
       return kafka_error("Starting transactions", fenced.error());
     // If newer tasks exist, their fencing may have preceded this producer.
-    if (const auto read = environment_.configs.log().read_to_end(); !read) return retriable(read.error().text);
+    if (const auto read = blocking([this] { return environment_.configs.log().read_to_end(); }); !read)
+      return retriable(read.error().text);
     const ConnectorPtr state = environment_.configs.find(spec_.id.connector);
     if (!state || state->tasks_offset != spec_.tasks_offset) return retriable("The connector has newer tasks");
     return {};
   }
 
-  TaskResult<> start_task() {
-    if (!store_) {
-      auto store = open_offset_store(environment_, config());
-      if (!store) return fatal(store.error().text);
-      store_ = std::move(*store);
+  // -- Steps --
+
+  Delay run() override {
+    if (is_stalled()) return wait_for_kafka();
+    HW_ASSIGN(const bool is_done, work());
+    if (!is_done) return on_stall();
+    const bool is_flushed = producer_->waiting() == 0;
+    HW_TRY(check_deliveries());
+    if (!is_flushed && monotonic_ms() - progress_ms_ > stall_ms) return on_stall();
+    if (is_flushed) end_stall();
+    // A replaced task may be idle at first, and then meet the same error.
+    if (is_flushed && batch_.idle_time.count() > 0 && monotonic_ms() - started_ms_ >= wait_step.count()) on_success();
+    const bool has_deadline = !pending_.empty() && (!is_transactional_ || boundary_ == "interval");
+    return std::min({batch_.idle_time, has_deadline ? time_until(commit_at_ms_) : kafka::Task::until_woken,
+                     is_flushed && !is_recovering() ? kafka::Task::until_woken : wait_step});
+  }
+
+  Done work() {
+    if (!has_batch_ && !is_committing_) HW_TRY(poll());
+    if (has_batch_) {
+      HW_ASSIGN(const bool is_sent, send_batch());
+      if (!is_sent) return false;
+      HW_TRY(check_deliveries());
+      is_committing_ = ends_commit_period();
     }
-    auto offsets = and_then(store_->log().create(), [this] { return store_->read(spec_.id.connector); });
-    if (!offsets) return retriable("Reading the offsets failed: " + offsets.error().text);
-    start_offsets_ = std::move(*offsets);
-    auto task = config().type->start_source(config().own, *this);
-    if (!task) return std::unexpected(task.error());
-    task_ = std::move(*task);
-    next_commit_ms_ = monotonic_ms() + commit_interval_ms();
-    return {};
+    return is_committing_ ? commit() : true;
   }
 
-  TaskResult<> idle() {
-    if (!is_transactional_ || boundary_ != "connector")
-      if (auto committed = commit(); !committed) return committed;
-    set_state(JobState::paused);
-    while (is_paused() && wait(Milliseconds(200))) task_->keep_alive();
-    set_state(JobState::running);
-    return {};
+  Delay hold() override {
+    if (!task_) return kafka::Task::until_woken;
+    const bool may_commit = !is_transactional_ || (!has_batch_ && boundary_ != "connector");
+    if (is_paused() && may_commit && !is_stalled()) {
+      HW_ASSIGN(const bool is_done, commit());
+      if (!is_done) return on_stall();
+    }
+    blocking([this] { task_->keep_alive(); });
+    return wait_step;
   }
 
-  TaskResult<> step() {
+  TaskResult<> poll() {
     batch_.records.clear();
     batch_ = {.records = std::move(batch_.records)};
-    is_polling_ = true;
-    auto polled = task_->poll(batch_);
-    is_polling_ = false;
-    if (!polled) return polled;
-    if (batch_.idle_time.count() > 0) wait(std::min(batch_.idle_time, wait_step));
+    HW_TRY(blocking([this] { return task_->poll(batch_); }));
     counters_.read += static_cast<std::int64_t>(batch_.records.size());
     if (batch_.lag_bytes) set_lag({}, batch_.lag_bytes);
+    if (producer_->waiting() == 0) progress_ms_ = monotonic_ms();
+    has_batch_ = true;
+    is_transformed_ = false;
+    sent_ = 0;
     current_topic_.reset();
-    for (Record& record : batch_.records)
-      if (auto sent = process(record); !sent) return sent;
-    for (SourceOffset& offset : batch_.offsets) {
-      SourceOffset& slot = pending_[partition_id(offset.partition)];
-      slot = std::move(offset);
-    }
-    if (auto delivered = check_deliveries(); !delivered) return delivered;
-    if (ends_commit_period())
-      if (auto committed = commit(); !committed) return committed;
-    recovered();
     return {};
   }
 
   bool ends_commit_period() const {
-    if (!is_transactional_ || boundary_ == "interval") return monotonic_ms() >= next_commit_ms_;
+    if (!is_transactional_ || boundary_ == "interval") return monotonic_ms() >= commit_at_ms_;
     return boundary_ == "poll" || batch_.ends_transaction;
   }
 
-  TaskResult<> process(Record& record) {
-    const auto verdict = pipeline_.transform(record);
-    if (!verdict) return skip(record, verdict.error().describe());
-    if (*verdict == Verdict::drop) return {};
-    auto encoded = pipeline_.encode(record);
-    for (; !encoded && encoded.error().error.is_retriable(); encoded = pipeline_.encode(record))
-      if (auto waited = back_off(encoded.error().describe(), {}); !waited) return waited;
-    if (!encoded) return skip(record, encoded.error().describe());
-    if (current_topic_ != record.topic)
-      if (auto prepared = prepare_topic(record.topic); !prepared) return prepared;
-    auto sent = send(*encoded);
-    if (!sent && !sent.error().is_retriable() && !has_lost_records_) return skip(record, sent.error().text);
-    if (sent) ++counters_.written;
-    return sent;
+  // -- While Kafka takes no records --
+
+  bool is_stalled() const { return monotonic_ms() < stalled_until_ms_ && acknowledged_ == seen_acknowledged_; }
+
+  void end_stall() {
+    stalled_until_ms_ = stalls_ = 0;
+    send_error_.clear();
+    report_kafka_trouble("");
   }
 
-  TaskResult<> skip(const Record& record, const std::string& reason) {
+  Milliseconds wait_for_kafka() {
+    blocking([this] { task_->keep_alive(); });
+    return std::min(wait_step, time_until(stalled_until_ms_));
+  }
+
+  Delay on_stall() {
+    HW_TRY(check_deliveries());
+    if (monotonic_ms() - progress_ms_ <= stall_ms && !is_recovering()) {
+      blocking([this] { task_->keep_alive(); });
+      return kafka::Task::at_once;
+    }
+    report_kafka_trouble(send_error_.empty() ? "Kafka has not acknowledged the last records yet" : send_error_);
+    HW_TRY(check_topics());
+    stalls_ = std::min(stalls_ + 1, 100);
+    stalled_until_ms_ =
+        monotonic_ms() + exponential_backoff(Duration::from_seconds(1), longest_stall_delay, stalls_).ms();
+    return wait_for_kafka();
+  }
+
+  // The producer would wait for ever for a deleted topic, or for a partition that its successor lacks. Without an
+  // answer, an id stays empty and nothing is concluded.
+  TaskResult<> check_topics(bool only_new = false) {
+    const kafka::Config settings =
+        with_defaults({{"default.api.timeout.ms", "2000"}, {"request.timeout.ms", "2000"}}, config().producer);
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(settings, environment_.runtime));
+    for (auto& [topic, id] : topic_ids_) {
+      if (only_new && !id.empty()) continue;
+      const auto facts = admin.describe_topic(topic);
+      if (facts && id.empty()) id = facts->id;
+      if (only_new && !facts) return {};
+      if (facts && facts->id == id) continue;
+      const bool is_missing =
+          !facts && facts.error().code == api::wire_code(api::ErrorCode::unknown_topic_or_partition);
+      if (!facts && !is_missing && facts.error().is_transient()) return {};
+      has_lost_records_ = true;
+      if (!facts && !is_missing) return kafka_error("Writing to topic " + topic, facts.error());
+      if (facts) return retriable(fmt::format("Topic {} was recreated; writing again from the stored offsets", topic));
+      return retriable(fmt::format(
+          "Topic {} does not exist; create it, or set topic.creation.default.partitions and .replication.factor",
+          topic));
+    }
+    return {};
+  }
+
+  // -- Records --
+
+  Done send_batch() {
+    std::optional<kafka::BlockingScope> scope;
+    if (pipeline_.may_block()) scope.emplace();
+    for (; sent_ < batch_.records.size(); ++sent_, is_transformed_ = false) {
+      HW_ASSIGN(const bool is_sent, process(batch_.records[sent_]));
+      if (!is_sent) return false;
+    }
+    for (SourceOffset& offset : batch_.offsets) {
+      SourceOffset& slot = pending_[partition_id(offset.partition)];
+      slot = std::move(offset);
+    }
+    has_batch_ = false;
+    if (std::exchange(has_new_topic_, false)) HW_TRY(check_topics(true));
+    return true;
+  }
+
+  Done process(Record& record) {
+    if (!std::exchange(is_transformed_, true)) {
+      const auto verdict = pipeline_.transform(record);
+      if (!verdict) return skip(record, verdict.error().describe());
+      if (*verdict == Verdict::drop) return true;
+    }
+    const auto encoded = pipeline_.encode(record);
+    if (!encoded && encoded.error().error.is_retriable()) return repeatable(encoded.error().describe());
+    if (!encoded) return skip(record, encoded.error().describe());
+    if (current_topic_ != record.topic) HW_TRY(prepare_topic(record.topic));
+    HW_TRY(begin_transaction());
+    const auto sent = send(*encoded);
+    if (sent) {
+      ++counters_.written;
+      return true;
+    }
+    HW_TRY(check_deliveries());
+    const auto error = kafka_error(fmt::format("Writing to topic {}", record.topic), sent.error());
+    if (blames_record(sent.error())) {
+      if (sent.error().code == api::wire_code(api::ErrorCode::invalid_topic_exception)) topic_ids_.erase(record.topic);
+      return skip(record, error.error().text);
+    }
+    if (!sent.error().is_transient() || sent.error().kind == kafka::Error::Kind::fenced) return error;
+    if (is_transactional_ && sent.error().kind != kafka::Error::Kind::timed_out) return error;
+    send_error_ = error.error().text;
+    return false;
+  }
+
+  Done skip(const Record& record, const std::string& reason) {
     const std::string place = batch_.offsets.empty()
                                   ? ""
                                   : fmt::format(" that ends at offset {} of {}", batch_.offsets.back().offset.dump(),
                                                 batch_.offsets.back().partition.dump());
     std::string content = "value: ";
     append_java_text(content, record.value.value, record.value.schema);
-    return tolerate(fmt::format("Bad record for topic {}, number {} of {} in the batch{}: {}", record.topic,
-                                &record - batch_.records.data() + 1, batch_.records.size(), place, reason),
-                    std::string_view(content).substr(0, 4000));
+    HW_TRY(tolerate(fmt::format("Bad record for topic {}, number {} of {} in the batch{}: {}", record.topic, sent_ + 1,
+                                batch_.records.size(), place, reason),
+                    std::string_view(content).substr(0, 4000)));
+    return true;
   }
 
   TaskResult<> prepare_topic(const std::string& topic) {
     current_topic_ = topic;
     track_topic(topic);
+    if (!topic_ids_.try_emplace(topic).second) return {};
+    has_new_topic_ = true;
     const auto& rules = config().topic_rules;
-    if (rules.empty() || created_topics_.contains(topic)) return {};
+    if (rules.empty()) return {};
     const auto rule = std::ranges::find_if(rules, [&](const TopicRule& known) {
       return matches_any(known.include, topic) && !matches_any(known.exclude, topic);
     });
     kafka::NewTopic wanted = (rule == rules.end() ? rules.back() : *rule).topic;
     wanted.name = topic;
-    return on_success(ensure_topic(config().admin, std::move(wanted)), [&] { created_topics_.insert(topic); });
+    return ensure_topic(config().admin, environment_.runtime, std::move(wanted));
   }
 
-  // Waits while the producer's buffer is full or the topic is unknown.
-  TaskResult<> send(const kafka::Record& record) {
-    if (is_transactional_ && !is_in_transaction_) {
-      if (const auto begun = producer_->begin_transaction(); !begun)
-        return retriable("Beginning a transaction failed: " + begun.error().text);
-      is_in_transaction_ = true;
-    }
-    for (;;) {
-      const auto sent = producer_->send(record, [this](const auto& result) { on_delivery(result); });
-      if (sent) return {};
-      if (auto delivered = check_deliveries(); !delivered) return delivered;
-      if (sent.error().kind != kafka::Error::Kind::timed_out || is_stopping())
-        return kafka_error(fmt::format("Writing to topic {}", record.topic), sent.error());
-      report_kafka_trouble(sent.error().text);
-      while_waiting();
-    }
+  TaskResult<> begin_transaction() {
+    if (!is_transactional_ || is_in_transaction_) return {};
+    if (const auto begun = producer_->begin_transaction(); !begun)
+      return retriable("Beginning a transaction failed: " + begun.error().text);
+    is_in_transaction_ = true;
+    return {};
   }
 
-  // On the producer's thread.
+  // Waits up to max.block.ms while the producer's buffer is full or the topic is unknown.
+  kafka::Result<void> send(const kafka::Record& record) {
+    return producer_->send(record, [this](const auto& result) { on_delivery(result); });
+  }
+
+  // On the producer's event loop.
   void on_delivery(const kafka::Result<kafka::Delivered>& result) {
-    acknowledged_.store(acknowledged_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
-    if (result) return;
+    if (result)
+      return acknowledged_.store(acknowledged_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     const std::lock_guard lock(failures_mutex_);
     failures_.push_back(result.error());
   }
 
   TaskResult<> check_deliveries() {
-    watch_for_stall();
     std::unique_lock lock(failures_mutex_);
     const std::vector<kafka::Error> failures = std::exchange(failures_, {});
     lock.unlock();
-    for (const kafka::Error& error : failures) {
+    // The first errors of a failed transaction may only be consequences.
+    const auto cause = std::ranges::find_if(
+        failures, [](const kafka::Error& error) { return !error.is_transient() && !blames_record(error); });
+    for (const kafka::Error& error : cause == failures.end() ? std::span(failures) : std::span(cause, 1)) {
       TaskResult<> result = kafka_error("Writing a record", error);
       // A failed record aborts its transaction, so it cannot be skipped there.
-      if (!result.error().is_retriable() && !is_transactional_) result = tolerate(result.error().text);
+      if (blames_record(error) && !is_transactional_) result = tolerate(result.error().text);
       if (result) continue;
       has_lost_records_ = true;
       return result;
     }
+    if (const std::int64_t acknowledged = acknowledged_;
+        std::exchange(seen_acknowledged_, acknowledged) != acknowledged) {
+      progress_ms_ = monotonic_ms();
+      end_stall();
+      if (!is_transactional_) on_progress();
+    }
     return {};
   }
 
-  void watch_for_stall() {
-    const std::int64_t acknowledged = acknowledged_;
-    const bool has_advanced = std::exchange(seen_acknowledged_, acknowledged) != acknowledged;
-    if (has_advanced) report_kafka_trouble("");
-    if (has_advanced || producer_->waiting() == 0) {
-      progress_ms_ = monotonic_ms();
-    } else if (monotonic_ms() - progress_ms_ > stall_ms) {
-      report_kafka_trouble("Kafka has not acknowledged the last records yet");
-    }
-  }
+  // -- Offsets --
 
-  TaskResult<> flush() {
-    while (!producer_->flush(wait_step)) {
-      if (is_cancelled()) return retriable("The task was stopped before Kafka acknowledged its records");
-      watch_for_stall();
-      while_waiting();
+  Done commit() {
+    is_committing_ = true;
+    if (!has_lost_records_ && (!pending_.empty() || is_in_transaction_)) {
+      std::vector<SourceOffset> offsets;
+      for (const auto& entry : pending_) offsets.push_back(entry.second);
+      if (is_transactional_ && !std::exchange(has_sent_offsets_, true)) HW_TRY(send_offsets(offsets));
+      if (!producer_->flush(wait_step)) return false;
+      HW_TRY(check_deliveries());
+      pending_.clear();
+      HW_TRY(is_transactional_ ? commit_transaction(offsets) : store_offsets(offsets));
+      ++counters_.commits;
+      if (task_) HW_TRY(blocking([&] { return task_->committed(offsets); }));
     }
-    return check_deliveries();
-  }
-
-  TaskResult<> commit() {
-    next_commit_ms_ = monotonic_ms() + commit_interval_ms();
-    if (has_lost_records_ || (pending_.empty() && !is_in_transaction_)) return {};
-    std::vector<SourceOffset> offsets;
-    for (const auto& entry : pending_) offsets.push_back(entry.second);
-    if (auto stored = is_transactional_ ? commit_transaction(offsets) : store_offsets(offsets); !stored) return stored;
-    pending_.clear();
-    ++counters_.commits;
-    return task_ ? task_->committed(offsets) : TaskResult<>();
+    is_committing_ = has_sent_offsets_ = false;
+    commit_at_ms_ = monotonic_ms() + commit_interval_ms();
+    return true;
   }
 
   TaskResult<> store_offsets(std::span<const SourceOffset> offsets) {
-    if (auto flushed = flush(); !flushed) return flushed;
     // After cancel(), the task may already run elsewhere.
     if (is_cancelled()) return retriable("The task was stopped before it stored its offsets");
-    if (const auto written = store_->write(spec_.id.connector, offsets); !written)
-      return retriable("Storing the offsets failed: " + written.error().text);
+    const auto written = blocking([&] { return store_->write(spec_.id.connector, offsets); });
+    return written ? TaskResult<>() : store_error("Storing the offsets", written.error());
+  }
+
+  TaskResult<> send_offsets(std::span<const SourceOffset> offsets) {
+    HW_TRY(begin_transaction());
+    for (const LogRecord& record : store_->records(spec_.id.connector, offsets)) {
+      const auto sent = send({.topic = store_->topic(), .key = record.key, .value = record.value});
+      if (sent) continue;
+      HW_TRY(check_deliveries());
+      return kafka_error("Writing to topic " + store_->topic(), sent.error());
+    }
     return {};
   }
 
   TaskResult<> commit_transaction(std::span<const SourceOffset> offsets) {
-    for (const LogRecord& record : store_->records(spec_.id.connector, offsets))
-      if (auto sent = send({.topic = store_->topic(), .key = record.key, .value = record.value}); !sent) return sent;
-    if (auto flushed = flush(); !flushed) return flushed;
     if (const auto committed = producer_->commit_transaction(); !committed)
       return kafka_error("Committing the transaction", committed.error());
     is_in_transaction_ = false;
     store_->copy_to_fallback(spec_.id.connector, offsets);
+    on_progress();
     return {};
   }
 
   const bool is_transactional_ = worker().exactly_once == ExactlyOnce::enabled;
   const std::string boundary_ = config().common.text("transaction.boundary");
   std::shared_ptr<OffsetStore> store_;
-  SourceOffsets start_offsets_, pending_;
+  SourceOffsets start_offsets_;
+  SourceOffsets pending_;  // follow batches that the producer has taken completely
   SourceBatch batch_;
-  std::optional<std::string> current_topic_;
-  std::set<std::string> created_topics_;
-  bool is_polling_ = false;
+  bool has_batch_ = false;         // batch_ is not completely sent
+  std::size_t sent_ = 0;           // of its records
+  bool is_transformed_ = false;    // the next of them
+  bool is_committing_ = false;     // a commit is due, and precedes the next poll
+  bool has_sent_offsets_ = false;  // in the transaction of that commit
   bool is_in_transaction_ = false;
   bool has_lost_records_ = false;  // so the pending offsets must not be stored
+  std::optional<std::string> current_topic_;
+  std::map<std::string, std::string> topic_ids_;  // of the topics that the producer has used; empty if unknown
+  bool has_new_topic_ = false;
+
+  std::int64_t started_ms_ = 0;
+  std::int64_t progress_ms_ = 0;  // when Kafka last acknowledged a record, or had none to acknowledge
+  std::int32_t stalls_ = 0;       // since then
+  std::int64_t stalled_until_ms_ = 0;
+  std::string send_error_;
   std::int64_t seen_acknowledged_ = 0;
-  std::int64_t progress_ms_ = monotonic_ms();
   std::atomic<std::int64_t> acknowledged_ = 0;
   std::mutex failures_mutex_;
   std::vector<kafka::Error> failures_;

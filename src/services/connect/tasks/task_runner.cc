@@ -4,32 +4,50 @@
 
 #include <algorithm>
 #include <exception>
+#include <utility>
 
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
+#include "io/linux/clock.h"
 #include "protocol/api/error_code.h"
 
 namespace highwater::connect {
 namespace {
 
-constexpr std::int64_t first_delay_ms = 300;
+using supervisor::Action;
+using supervisor::State;
+
 constexpr std::int64_t skip_log_interval_ms = 10'000;
+constexpr std::int64_t hold_retry_ms = 1000;
+constexpr Duration max_wait_in_step = Duration::from_seconds(10);
 constexpr std::size_t max_error_bytes = 8000;
 
-bool has_code(const kafka::Error& error, std::initializer_list<api::ErrorCode> codes) {
-  return std::ranges::any_of(codes, [&](api::ErrorCode code) { return error.code == api::wire_code(code); });
+supervisor::Now read_clocks() { return {io::read_monotonic(), io::read_wall()}; }
+
+supervisor::Options supervisor_options(const Config& common) {
+  supervisor::Options options{.longest_delay = Duration::from_ms(common.integer("errors.retry.delay.max.ms")),
+                              .seed = static_cast<std::uint64_t>(io::read_monotonic().nanoseconds)};
+  // A longer time would overflow, and never passes.
+  if (const std::int64_t timeout = common.integer("errors.retry.timeout");
+      timeout >= 0 && timeout < INT64_MAX / 1'000'000)
+    options.retry_limit = Duration::from_ms(timeout);
+  return options;
+}
+
+supervisor::Target supervisor_target(TargetState target) {
+  if (target == TargetState::started) return supervisor::Target::running;
+  return target == TargetState::paused ? supervisor::Target::paused : supervisor::Target::stopped;
+}
+
+Milliseconds time_between(Instant now, Instant deadline) {
+  return deadline == Instant::never() ? kafka::Task::until_woken : Milliseconds((deadline - now).ms() + 1);
 }
 
 }  // namespace
 
 std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error) {
-  using enum api::ErrorCode;
-  using Kind = kafka::Error::Kind;
-  const bool is_final = error.kind == Kind::config || error.kind == Kind::unsupported || error.kind == Kind::damaged ||
-                        has_code(error, {message_too_large, record_list_too_large, invalid_record, invalid_timestamp,
-                                         invalid_topic_exception, invalid_config, invalid_partitions, policy_violation,
-                                         invalid_transaction_timeout});
   std::string text = fmt::format("{} failed: {}", action, error.text);
-  return is_final ? fatal(std::move(text)) : retriable(std::move(text));
+  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
 }
 
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults) {
@@ -37,17 +55,21 @@ kafka::Config with_defaults(kafka::Config base, kafka::Config defaults) {
   return base;
 }
 
-TaskResult<> ensure_topic(const kafka::Config& admin_config, kafka::NewTopic topic) {
-  const std::string action = "Creating topic " + topic.name;
+TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime) {
   auto admin = kafka::Admin::open(
-      with_defaults(admin_config, {{"default.api.timeout.ms", "10000"}, {"request.timeout.ms", "10000"}}));
-  if (!admin) return kafka_error(action, admin.error());
-  if (admin->describe_topic(topic.name)) return {};
+      with_defaults(config, {{"default.api.timeout.ms", "10000"}, {"request.timeout.ms", "10000"}}), runtime);
+  if (!admin) return kafka_error("Creating the admin client", admin.error());
+  return std::move(*admin);
+}
+
+TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic) {
+  HW_ASSIGN(kafka::Admin admin, open_task_admin(admin_config, runtime));
+  if (admin.describe_topic(topic.name)) return {};
   if (topic.partitions == -1) topic.partitions.reset();
   if (topic.replicas == -1) topic.replicas.reset();
-  const auto created = admin->create_topic(topic);
-  if (created || has_code(created.error(), {api::ErrorCode::topic_already_exists})) return {};
-  return kafka_error(action, created.error());
+  const auto created = admin.create_topic(topic);
+  if (created || created.error().code == api::wire_code(api::ErrorCode::topic_already_exists)) return {};
+  return kafka_error("Creating topic " + topic.name, created.error());
 }
 
 TaskRunner::TaskRunner(const TaskEnvironment& environment, TaskSpec spec, Pipeline pipeline)
@@ -55,42 +77,19 @@ TaskRunner::TaskRunner(const TaskEnvironment& environment, TaskSpec spec, Pipeli
       spec_(std::move(spec)),
       pipeline_(std::move(pipeline)),
       log_(*this, std::string(config().type->task_class),
-           fmt::format("[{}|task-{}] ", spec_.id.connector, spec_.id.task)) {}
+           fmt::format("[{}|task-{}] ", spec_.id.connector, spec_.id.task)),
+      supervisor_(supervisor_options(config().common)),
+      steps_(environment.runtime.create_task([this] { return step(); })) {}
 
-void TaskRunner::run() {
-  TaskResult<> result;
-  try {
-    do {
-      result = attempt();
-      if (!result && result.error().is_retriable()) result = back_off(result.error().text, {});
-    } while (result && !is_stopping());
-  } catch (const std::exception& exception) {
-    result = fatal(fmt::format("Internal error: {}", exception.what()));
-  }
-  const bool has_failed = !result && !is_stopping();
-  if (has_failed) log_.error("The task has failed and stays so until it is restarted: {}", result.error().text);
-  finish();
-  {
-    const std::lock_guard lock(mutex_);
-    if (has_failed)
-      status_ = {.state = JobState::failed,
-                 .trace = config().secrets.redact(result.error().text).substr(0, max_error_bytes)};
-    has_ended_ = true;
-  }
-  changed_.notify_all();
-  environment_.on_status_change();
-}
-
-bool TaskRunner::wait_until_ended(std::int64_t deadline_ms) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, Milliseconds(std::max<std::int64_t>(0, deadline_ms - monotonic_ms())),
-                           [this] { return has_ended_; });
-}
+// -- For other threads --
 
 void TaskRunner::set_target(TargetState target) {
-  const std::lock_guard lock(mutex_);
-  if (!is_stopping()) target_ = target;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!is_stopping()) target_ = target;
+  }
   changed_.notify_all();
+  steps_.wake();
 }
 
 void TaskRunner::cancel() {
@@ -98,85 +97,200 @@ void TaskRunner::cancel() {
   pipeline_.cancel();
 }
 
+bool TaskRunner::wait_until_ended(std::int64_t deadline_ms) {
+  std::unique_lock lock(mutex_);
+  return changed_.wait_for(lock, time_until(deadline_ms), [this] { return has_ended_; });
+}
+
+void TaskRunner::join() {
+  set_target(TargetState::stopped);
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return has_ended_; });
+  lock.unlock();
+  steps_.stop();
+}
+
 JobStatus TaskRunner::status() const {
   const std::lock_guard lock(mutex_);
   return status_;
 }
 
-bool TaskRunner::wait(Milliseconds time) {
-  std::unique_lock lock(mutex_);
-  return !changed_.wait_for(lock, time, [this] { return is_stopping(); });
+JobStatus TaskRunner::take_status() {
+  const std::lock_guard lock(mutex_);
+  is_status_taken_ = true;
+  return status_;
+}
+
+// -- Steps --
+
+Milliseconds TaskRunner::time_until(std::int64_t deadline_ms) {
+  if (deadline_ms == never) return kafka::Task::until_woken;
+  return Milliseconds(std::max<std::int64_t>(0, deadline_ms - monotonic_ms()));
+}
+
+Milliseconds TaskRunner::step() {
+  if (is_finished_) return kafka::Task::until_woken;
+  waited_in_step_ = {};
+  Milliseconds delay = kafka::Task::at_once;
+  try {
+    delay = act();
+  } catch (const std::exception& exception) {
+    handle({.text = fmt::format("Internal error: {}", exception.what())}, false);
+  }
+  publish_status();
+  if (is_finished_) changed_.notify_all();
+  return delay;
+}
+
+Milliseconds TaskRunner::act() {
+  supervisor_.set_target(supervisor_target(target_));
+  const Instant now = io::read_monotonic();
+  switch (supervisor_.next(now)) {
+    case Action::start:
+      // It counts as started even if that fails, so that release() follows.
+      supervisor_.on_started();
+      waiting_for_.clear();
+      kafka_trouble_.clear();
+      if (const auto started = start(); !started) handle(started.error(), false);
+      break;
+    case Action::run: {
+      const Delay delay = run();
+      if (delay) return *delay;
+      handle(delay.error(), delay.error().kind == TaskError::Kind::repeatable);
+      break;
+    }
+    case Action::stop:
+      stop_job();
+      break;
+    case Action::wait:
+      if (!is_stopping() && supervisor_.status().state != State::failed) return idle(now);
+      is_finished_ = true;
+      finish();
+      return kafka::Task::until_woken;
+    case Action::hold:
+      return idle(now);
+  }
+  return kafka::Task::at_once;
+}
+
+Milliseconds TaskRunner::idle(Instant now) {
+  const Delay delay = monotonic_ms() < hold_at_ms_ ? time_until(hold_at_ms_) : hold();
+  if (delay) return std::min(*delay, time_between(now, supervisor_.deadline(now)));
+  hold_at_ms_ = monotonic_ms() + hold_retry_ms;
+  handle(delay.error(), false);
+  return kafka::Task::at_once;
+}
+
+void TaskRunner::stop_job() {
+  // First, so that an exception cannot repeat the release.
+  supervisor_.on_stopped();
+  const auto released = release(std::exchange(is_broken_, false));
+  if (!released) log_.warn("While the task was stopping: {}", released.error().text);
+}
+
+void TaskRunner::handle(const TaskError& error, bool can_repeat) {
+  const supervisor::Now now = read_clocks();
+  if (supervisor_.status().state == State::failed) {
+    is_broken_ = true;
+    return;  // back_off() has failed it
+  }
+  supervisor::JobError job_error{redacted(error.text), error.is_retriable(),
+                                 Duration::from_ms(error.retry_after.count())};
+  if (can_repeat) {
+    supervisor_.on_call_error(now, std::move(job_error));
+  } else {
+    supervisor_.on_error(now, std::move(job_error));
+  }
+  // After a repeatable error the connector's task stays usable. There may be none.
+  if (!can_repeat) is_broken_ = supervisor_.next(now.instant) == Action::stop;
+  if (is_stopping()) return;
+  const supervisor::Status status = supervisor_.status();
+  if (status.state == State::failed) {
+    details_.trace = status.last_error + (error.is_retriable() ? "; see errors.retry.timeout" : "");
+    log_.error("The task has failed and stays so until it is restarted: {}", details_.trace);
+    return;
+  }
+  ++counters_.retries;
+  const Instant deadline = supervisor_.deadline(now.instant);
+  log_.warn("Retrying in {} ms: {}", deadline == Instant::never() ? 0 : (deadline - now.instant).ms(), error.text);
 }
 
 TaskResult<> TaskRunner::back_off(std::string_view reason, Milliseconds at_least) {
-  if (is_stopping()) return retriable(std::string(reason));
-  const std::int64_t now = monotonic_ms();
-  if (failed_attempts_ == 0) failing_since_ms_ = now;
-  const std::int64_t timeout = config().common.integer("errors.retry.timeout");
-  if (timeout >= 0 && now - failing_since_ms_ >= timeout)
-    return fatal(fmt::format("{} (errors.retry.timeout of {} ms is over)", reason, timeout));
-  const std::int64_t delay = std::max<std::int64_t>(
-      at_least.count(),
-      std::min(first_delay_ms << std::min(failed_attempts_, 24), config().common.integer("errors.retry.delay.max.ms")));
-  failed_attempts_ = std::min(failed_attempts_, 1000) + 1;
-  ++counters_.retries;
-  log_.warn("Retrying in {} ms: {}", delay, reason);
-  record_error(reason);
-  publish_is_retrying();
-  // A paused task leaves the other system alone.
-  for (std::int64_t left = delay; left > 0 || is_paused(); left = now + delay - monotonic_ms()) {
-    set_state(is_paused() ? JobState::paused : JobState::running);
-    while_waiting();
-    if (!wait(Milliseconds(left > 0 ? std::min<std::int64_t>(left, 1000) : 200))) return retriable(std::string(reason));
-  }
-  set_state(JobState::running);
+  const TaskError error{TaskError::Kind::retriable, std::string(reason), at_least};
+  // Then the task is replaced, and waits without a thread. Little is lost by that before its first put().
+  const bool is_worth_waiting = is_in_put_ && waited_in_step_ + Duration::from_ms(at_least.count()) < max_wait_in_step;
+  if (!is_worth_waiting || target_ != TargetState::started) return std::unexpected(error);
+  handle(error, true);
+  if (supervisor_.status().state == State::failed) return std::unexpected(error);
+  publish_status();
+  const Instant now = io::read_monotonic();
+  const Instant deadline = supervisor_.deadline(now);
+  const Milliseconds delay = std::min(deadline == Instant::never() ? Milliseconds(1) : time_between(now, deadline),
+                                      Milliseconds(max_wait_in_step.ms()));
+  waited_in_step_ = waited_in_step_ + Duration::from_ms(delay.count());
+  std::unique_lock lock(mutex_);
+  if (changed_.wait_for(lock, delay, [this] { return target_ != TargetState::started; })) return std::unexpected(error);
   return {};
 }
 
-void TaskRunner::recovered() {
-  if (std::exchange(failed_attempts_, 0) == 0) return;
-  log_.info("The task has recovered");
-  publish_is_retrying();
+void TaskRunner::on_progress() {
+  on_success();
+  supervisor_.on_progress(read_clocks());
 }
 
-void TaskRunner::report_waiting(std::string_view reason) { show_obstacle(waiting_for_, reason); }
-void TaskRunner::report_kafka_trouble(std::string_view reason) { show_obstacle(kafka_trouble_, reason); }
+void TaskRunner::on_success() {
+  const bool was_recovering = is_recovering();
+  supervisor_.on_success();
+  if (was_recovering && !is_recovering()) log_.info("The task has recovered");
+}
 
-void TaskRunner::show_obstacle(std::string& current, std::string_view reason) {
+// -- Status --
+
+void TaskRunner::set_obstacle(std::string& current, std::string_view reason) {
   if (current == reason) return;
   if (current.empty()) log_.warn("{}", reason);
   current = reason;
-  if (!reason.empty()) record_error(reason);
-  publish_is_retrying();
+  supervisor_.set_obstacle(read_clocks(), redacted(kafka_trouble_.empty() ? waiting_for_ : kafka_trouble_));
 }
 
-void TaskRunner::publish_is_retrying() {
-  {
-    const std::lock_guard lock(mutex_);
-    status_.is_retrying = is_retrying() || !waiting_for_.empty() || !kafka_trouble_.empty();
-  }
-  environment_.on_status_change();
+std::string TaskRunner::redacted(std::string_view text) const {
+  return config().secrets.redact(text).substr(0, max_error_bytes);
 }
 
-void TaskRunner::record_error(std::string_view text) {
-  std::string redacted = config().secrets.redact(text).substr(0, max_error_bytes);
-  const std::lock_guard lock(mutex_);
-  status_.last_error = std::move(redacted);
-  status_.last_error_ms = wall_clock_ms();
-}
-
-void TaskRunner::set_state(JobState state) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (std::exchange(status_.state, state) == state) return;
-  }
-  environment_.on_status_change();
+void TaskRunner::warn(std::string_view text) {
+  log_.warn("{}", text);
+  details_.last_error = redacted(text);
+  details_.last_error_ms = wall_clock_ms();
 }
 
 void TaskRunner::set_lag(std::optional<std::int64_t> records, std::optional<std::int64_t> bytes) {
-  const std::lock_guard lock(mutex_);
-  status_.lag = records;
-  status_.lag_bytes = bytes;
+  details_.lag = records;
+  details_.lag_bytes = bytes;
+}
+
+void TaskRunner::publish_status() {
+  supervisor::Status job = supervisor_.status();
+  const bool has_failed = job.state == State::failed;
+  // FAILED appears once the last offsets are committed.
+  if (has_failed && !is_finished_) return;
+  JobStatus status = details_;
+  status.state = has_failed ? JobState::failed : job.state == State::paused ? JobState::paused : JobState::running;
+  status.is_retrying = job.state == State::retrying;
+  status.last_progress_ms = job.last_progress_time.value_or(WallTime()).ms;
+  if (job.last_error_time && (has_failed || status.is_retrying || job.last_error_time->ms >= status.last_error_ms)) {
+    status.last_error = std::move(job.last_error);
+    status.last_error_ms = job.last_error_time->ms;
+  }
+  if (has_failed) status.lag = status.lag_bytes = std::nullopt;
+  {
+    const std::lock_guard lock(mutex_);
+    has_ended_ = is_finished_;
+    if (is_stopping() || status == status_) return;
+    const bool is_news = std::exchange(is_status_taken_, false) || status.state != status_.state;
+    status_ = std::move(status);
+    if (!is_news) return;
+  }
+  environment_.on_status_change(spec_.id);
 }
 
 TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view content) {
@@ -191,7 +305,8 @@ TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view cont
   }
   if (!skips) return fatal(text + ". Set errors.tolerance=all to skip such records.");
   ++counters_.skipped;
-  record_error(text);
+  details_.last_error = redacted(text);
+  details_.last_error_ms = wall_clock_ms();
   return {};
 }
 

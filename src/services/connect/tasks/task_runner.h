@@ -1,6 +1,8 @@
-// Runs one task until it is stopped or fails: what sinks and sources share. One thread calls run(); the other public
-// functions are for any thread.
+// Runs one task in steps on the runtime, as its supervisor decides: what sinks and sources share. The functions of
+// TaskContext and the protected ones are for the steps; the others are for any thread.
 #pragma once
+
+#include <highwater/runtime.h>
 
 #include <atomic>
 #include <condition_variable>
@@ -11,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "machines/supervisor/supervisor.h"
 #include "services/connect/config/connector_config.h"
 #include "services/connect/storage/config_store.h"
 #include "services/connect/storage/offset_store.h"
@@ -22,11 +25,12 @@ namespace highwater::connect {
 // Outlives all tasks.
 struct TaskEnvironment {
   const WorkerConfig& worker;
+  const kafka::Runtime& runtime;
   ConfigStore& configs;
   OffsetStore& offsets;
   StatusStore& statuses;
   LogSink& log;
-  std::function<void()> on_status_change;
+  std::function<void(const JobId&)> on_status_change;  // see TaskRunner::take_status()
 };
 
 struct TaskSpec {
@@ -43,15 +47,20 @@ struct TaskCounters {
 class TaskRunner : public virtual TaskContext, private LogSink {
  public:
   TaskRunner(const TaskEnvironment& environment, TaskSpec spec, Pipeline pipeline);
+  virtual ~TaskRunner() = default;
 
-  void run();
-  // Whether run() returned before the deadline, in monotonic_ms().
-  bool wait_until_ended(std::int64_t deadline_ms);
+  // The first call starts the task.
   void set_target(TargetState target);
   // After TargetState::stopped: gives up instead of finishing the current work.
   void cancel();
+  // Whether the task stopped or failed before the deadline, in monotonic_ms().
+  bool wait_until_ended(std::int64_t deadline_ms);
+  // Stops the task and waits for it. It must precede the destructor.
+  void join();
   // Without worker, version and generation.
   JobStatus status() const;
+  // The same. on_status_change is called for each change of the state, and for the first other change after this.
+  JobStatus take_status();
   const TaskCounters& counters() const { return counters_; }
 
   const std::string& connector_name() const override { return spec_.id.connector; }
@@ -60,30 +69,44 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return spec_.config->files; }
   bool is_cancelled() const override { return is_cancelled_; }
-  bool wait(Milliseconds time);
   TaskResult<> back_off(std::string_view reason, Milliseconds at_least) override;
-  void report_waiting(std::string_view reason) override;
-  void request_commit() override { next_commit_ms_ = 0; }
+  void report_waiting(std::string_view reason) override { set_obstacle(waiting_for_, reason); }
+  void request_commit() override { commit_at_ms_ = 0; }
 
  protected:
-  // Runs the connector's task from the committed offsets until it is stopped or has an error.
-  virtual TaskResult<> attempt() = 0;
-  // Called about every second during a back-off.
-  virtual void while_waiting() {}
-  // Releases what attempts share. The last call on the task's thread.
-  virtual void finish() {}
+  static constexpr std::int64_t never = INT64_MAX;
+  using Delay = TaskResult<Milliseconds>;  // until the next call, unless wake() comes first
+  static Milliseconds time_until(std::int64_t deadline_ms);
 
+  // Creates the connector's task at the committed offsets.
+  virtual TaskResult<> start() = 0;
+  // Does a bounded amount of work. After a repeatable error, the next call continues it.
+  virtual Delay run() = 0;
+  // While paused or backing off, also without a connector's task. Delivers nothing.
+  virtual Delay hold() = 0;
+  // Destroys the connector's task, also after a failed start(). After an error it must not be called any more.
+  virtual TaskResult<> release(bool after_error) = 0;
+  // Releases what outlives the connector's task. The last call.
+  virtual void finish() = 0;
+
+  // Calls into a connector.
+  template <class Call>
+  static auto blocking(Call call) {
+    const kafka::BlockingScope scope;
+    return call();
+  }
+  std::function<void()> waker() const { return steps_.waker(); }
   bool is_stopping() const { return target_ == TargetState::stopped; }
   bool is_paused() const { return target_ == TargetState::paused; }
-  bool is_retrying() const { return failed_attempts_ > 0; }
-  // Shows RUNNING or PAUSED.
-  void set_state(JobState state);
+  bool is_recovering() const { return supervisor_.is_recovering(); }
+  // Both end the back-off sequence.
+  void on_progress();
+  void on_success();
   void set_lag(std::optional<std::int64_t> records, std::optional<std::int64_t> bytes);
   // Like report_waiting(), for the task's own Kafka clients.
-  void report_kafka_trouble(std::string_view reason);
-  void record_error(std::string_view text);
-  // Ends the back-off sequence.
-  void recovered();
+  void report_kafka_trouble(std::string_view reason) { set_obstacle(kafka_trouble_, reason); }
+  // Logs something that does not stop the task, and shows it as the last error.
+  void warn(std::string_view text);
   // Applies errors.tolerance. `text` says which record is bad and why; `content` quotes it.
   TaskResult<> tolerate(const std::string& text, std::string_view content = {});
   void track_topic(const std::string& topic);
@@ -95,35 +118,52 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   const TaskSpec spec_;
   Pipeline pipeline_;
   TaskCounters counters_;
-  std::int64_t next_commit_ms_ = 0;
+  std::int64_t commit_at_ms_ = never;
+  bool is_in_put_ = false;  // so back_off() may wait
 
  private:
   LogLevel threshold() const override { return environment_.log.threshold(); }
   const std::atomic<LogLevel>* level_of(std::string_view logger) override { return environment_.log.level_of(logger); }
   void write(const LogLine& line) override;
-  void show_obstacle(std::string& current, std::string_view reason);
-  void publish_is_retrying();
+  Milliseconds step();
+  Milliseconds act();
+  Milliseconds idle(Instant now);
+  void stop_job();
+  void handle(const TaskError& error, bool can_repeat);
+  void set_obstacle(std::string& current, std::string_view reason);
+  std::string redacted(std::string_view text) const;
+  void publish_status();
 
   Logger log_;
   std::atomic<TargetState> target_ = TargetState::started;
   std::atomic<bool> is_cancelled_ = false;
-  int failed_attempts_ = 0;
-  std::int64_t failing_since_ms_ = 0;
+
+  // Only for the steps. Texts that reach the status are redacted.
+  supervisor::Supervisor supervisor_;
+  bool is_broken_ = false;       // the connector's task has returned an error, and awaits release()
+  bool is_finished_ = false;     // finish() was called
+  Duration waited_in_step_;      // by back_off()
+  std::int64_t hold_at_ms_ = 0;  // no hold() before it, so that its errors cannot cause a busy loop
   std::int64_t next_skip_log_ms_ = 0;
   std::string waiting_for_, kafka_trouble_;
+  JobStatus details_;  // lag, and the last warning or skipped record
 
-  mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
+  mutable std::mutex mutex_;  // guards the next three
   JobStatus status_{.state = JobState::running};
+  bool is_status_taken_ = true;
   bool has_ended_ = false;
+  std::condition_variable changed_;  // target_ or has_ended_
+  kafka::Task steps_;
 };
 
-// Retriable unless the cluster refused for a reason that will not pass. `action` is like "Committing offsets".
+// Retriable if the error is transient. `action` is like "Committing offsets".
 std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error);
 // `base` with those of `defaults` that it lacks.
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults);
+// For the calls of a task, which give up after ten seconds.
+TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime);
 // Succeeds if the topic exists already. Counts of -1 mean the broker's default.
-TaskResult<> ensure_topic(const kafka::Config& admin_config, kafka::NewTopic topic);
+TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic);
 
 std::unique_ptr<TaskRunner> make_sink_runner(const TaskEnvironment& environment, TaskSpec spec, Pipeline pipeline);
 std::unique_ptr<TaskRunner> make_source_runner(const TaskEnvironment& environment, TaskSpec spec, Pipeline pipeline);

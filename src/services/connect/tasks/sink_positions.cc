@@ -1,0 +1,252 @@
+#include "services/connect/tasks/sink_positions.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+#include <vector>
+
+#include "foundation/base/try.h"
+#include "http/message.h"
+#include "services/connect/tasks/task_runner.h"
+
+namespace highwater::connect {
+namespace {
+
+constexpr std::string_view tolerance_key = "highwater.missing.records.tolerance";
+
+Json to_json(const kafka::Partition& partition) {
+  return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}});
+}
+
+std::string describe(const kafka::Partition& partition) {
+  return fmt::format("topic {}, partition {}", partition.topic, partition.index);
+}
+
+std::string_view without_period(std::string_view text) { return text.substr(0, text.find_last_not_of('.') + 1); }
+
+TaskResult<std::int64_t> first_offset(kafka::Consumer& consumer, const kafka::Partition& partition) {
+  auto offsets = consumer.offsets_for({partition}, kafka::earliest);
+  if (!offsets) return kafka_error("Looking up the start of " + describe(partition), offsets.error());
+  return (*offsets)[partition];
+}
+
+TaskResult<> positioned(const kafka::Result<void>& sought) {
+  return sought ? TaskResult<>() : retriable("Seeking failed: " + sought.error().text);
+}
+
+TaskResult<> stored(const Result<void>& written) {
+  return written ? TaskResult<>() : retriable("Storing the position failed: " + written.error().text);
+}
+
+}  // namespace
+
+SinkPositions::SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn)
+    : store_(store), config_(config), warn_(std::move(warn)), name_("highwater.group:" + config.group()) {}
+
+void SinkPositions::on_assigned(const kafka::Partitions& added) {
+  for (const kafka::Partition& partition : added) entries_.erase(partition);
+  is_loaded_ = is_loaded_ && added.empty();
+}
+
+TaskResult<> SinkPositions::load() {
+  if (is_loaded_) return {};
+  const auto offsets = store_.read(name_);
+  if (!offsets) return retriable("Reading the stored positions failed: " + offsets.error().text);
+  entries_.clear();
+  for (const auto& [id, entry] : *offsets) {
+    const auto number = [](const Json& json) { return json.as_int().value_or(0); };
+    const auto index = static_cast<std::int32_t>(number(entry.partition["kafka_partition"]));
+    entries_[{entry.partition["kafka_topic"].text(), index}] = {
+        .position = {entry.offset["topic_id"].text(), number(entry.offset["kafka_offset"])},
+        .partition_count = static_cast<std::int32_t>(number(entry.offset["partitions"])),
+        .is_used = entry.offset["used"].as_bool().value_or(true)};
+  }
+  is_loaded_ = true;
+  return {};
+}
+
+Result<void> SinkPositions::write(const Entries& entries, const kafka::Partitions& removed) {
+  std::vector<SourceOffset> changes;
+  for (const auto& [partition, entry] : entries) {
+    changes.push_back({to_json(partition), Json::object({{"topic_id", entry.position.topic_id},
+                                                         {"kafka_offset", entry.position.offset},
+                                                         {"partitions", entry.partition_count},
+                                                         {"used", entry.is_used}})});
+  }
+  for (const kafka::Partition& partition : removed) changes.push_back({to_json(partition), Json()});
+  HW_TRY(store_.write(name_, changes));
+  for (const auto& [partition, entry] : entries) entries_[partition] = entry;
+  return {};
+}
+
+// A partition without an entry is judged by the others of its topic. An empty id matches any.
+SinkPositions::History SinkPositions::history_of(const kafka::Partition& partition, const std::string& topic_id) const {
+  const auto is_older = [&](const Entry& entry) {
+    return !topic_id.empty() && !entry.position.topic_id.empty() && entry.position.topic_id != topic_id;
+  };
+  const auto own = entries_.find(partition);
+  if (own != entries_.end() && !is_older(own->second)) return {};
+  History older, smaller;
+  for (auto entry = entries_.lower_bound({partition.topic, 0});
+       entry != entries_.end() && entry->first.topic == partition.topic; ++entry) {
+    const Entry& known = entry->second;
+    if (is_older(known)) {
+      older = {Change::recreated, older.is_used || known.is_used};
+    } else if (known.partition_count > 0 && known.partition_count <= partition.index) {
+      smaller = {Change::partition_added, smaller.is_used || known.is_used};
+    }
+  }
+  return own == entries_.end() && smaller.change != Change::none ? smaller : older;
+}
+
+TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, History history) const {
+  const OffsetUse use = config_.type->offset_use != nullptr ? config_.type->offset_use(config_.own) : OffsetUse{};
+  const bool is_recreated = history.change == Change::recreated;
+  if (!history.is_used || use.purpose.empty() || (!is_recreated && !use.orders_keys)) return {};
+  return fatal(fmt::format(
+      "Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, stop the "
+      "connector, give it a new or emptied target, and reset its offsets with DELETE /connectors/NAME/offsets",
+      partition.topic, is_recreated ? "was recreated" : "has got more partitions", use.purpose,
+      use.orders_keys ? "be ignored in favour of" : "collide with"));
+}
+
+bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id,
+                                bool has_records) const {
+  const auto found = entries_.find(partition);
+  return found != entries_.end() && found->second.position.topic_id == topic_id &&
+         (found->second.is_used || !has_records);
+}
+
+TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& consumer,
+                                                              const kafka::Partition& partition,
+                                                              const kafka::Position& position, bool has_records) {
+  HW_TRY(load());
+  if (is_verified(partition, position.topic_id, has_records)) return std::nullopt;
+  const History history = history_of(partition, position.topic_id);
+  HW_TRY(check_offset_use(partition, history));
+  Entry entry{.position = position, .is_used = has_records || position.offset > 0};
+  const auto own = entries_.find(partition);
+  if (history.change == Change::recreated && own != entries_.end()) {
+    warn_(fmt::format("Topic {} was recreated; reading the new one from its start", partition.topic));
+    // The group may have an offset of the earlier topic.
+    HW_ASSIGN(entry.position.offset, start_of_new_partition(consumer, partition));
+    if (entry.position.offset < position.offset) {
+      if (const auto committed = consumer.commit({{partition, entry.position.offset}}); !committed)
+        return kafka_error("Committing the start of " + describe(partition), committed.error());
+    } else {
+      entry.position.offset = position.offset;
+    }
+  } else if (own != entries_.end()) {
+    entry.partition_count = own->second.partition_count;
+  }
+  if (entry.partition_count == 0) {
+    const auto count = consumer.partition_count(partition.topic);
+    if (!count) return kafka_error("Looking up topic " + partition.topic, count.error());
+    entry.partition_count = *count;
+  }
+  HW_TRY(stored(write({{partition, entry}})));
+  return entry.position == position ? std::nullopt : std::optional(entry.position.offset);
+}
+
+TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
+  HW_TRY(load());
+  Entries changed;
+  for (const auto& [partition, offset] : offsets) {
+    const auto found = entries_.find(partition);
+    if (found == entries_.end() || found->second.position.offset == offset) continue;
+    changed.insert(*found).first->second.position.offset = offset;
+  }
+  return stored(write(changed));
+}
+
+TaskResult<> SinkPositions::handle(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
+  HW_TRY(load());
+  const History history =
+      history_of(event.partition, event.next ? event.next->topic_id : consumer.topic_id(event.partition));
+  const bool is_missing = event.kind == kafka::TopicEvent::Kind::offset_missing;
+  if (history.change == Change::none || (!is_missing && !entries_.contains(event.partition)))
+    return is_missing ? handle_missing_offset(consumer, event) : handle_gap(consumer, event);
+  // The sink is older than the partition, so auto.offset.reset must not skip anything.
+  HW_TRY(check_offset_use(event.partition, history));
+  HW_ASSIGN(const std::int64_t start, start_of_new_partition(consumer, event.partition));
+  return positioned(consumer.seek(event.partition, start));
+}
+
+TaskResult<std::int64_t> SinkPositions::start_of_new_partition(kafka::Consumer& consumer,
+                                                               const kafka::Partition& partition) {
+  HW_ASSIGN(const std::int64_t start, first_offset(consumer, partition));
+  if (start > 0)
+    HW_TRY(tolerate_gap(fmt::format("The records of the new {} below offset {} were removed before they were read",
+                                    describe(partition), start),
+                        start));
+  return start;
+}
+
+TaskResult<> SinkPositions::tolerate_gap(std::string_view cause, std::optional<std::int64_t> next_offset) {
+  if (config_.common.text(tolerance_key) == "all") {
+    warn_(fmt::format("{}; continuing because of {}=all", cause, tolerance_key));
+    return {};
+  }
+  const std::string advice = fmt::format("{}. To continue, set {}=all", cause, tolerance_key);
+  if (config_.type->stores_positions) return fatal(advice);
+  return fatal(fmt::format("{}, or stop the connector and set its offset{} with PATCH /connectors/NAME/offsets", advice,
+                           next_offset ? fmt::format(" to {}", *next_offset) : ""));
+}
+
+TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
+  const auto found = entries_.find(event.partition);
+  if (found == entries_.end()) return {};
+  const kafka::Position& position = found->second.position;
+  const std::string lost = fmt::format("The group {} has no offset of {}", config_.group(), describe(event.partition));
+  const auto policy = config_.consumer.find("auto.offset.reset");
+  // Deleting the group is a usual way to write a topic again.
+  if (policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest")) {
+    HW_ASSIGN(const std::int64_t start, first_offset(consumer, event.partition));
+    if (start < position.offset)
+      warn_(fmt::format("{}; writing the records from offset {} to {} again", lost, start, position.offset - 1));
+    if (start <= position.offset) return {};
+  } else if (found->second.is_used) {
+    warn_(fmt::format("{}; continuing at the stored offset {}", lost, position.offset));
+  }
+  return positioned(consumer.seek_to(event.partition, position));
+}
+
+TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
+  const std::string_view cause = without_period(event.text);
+  // A user has chosen this offset, such as 0 for the start.
+  if (const auto found = entries_.find(event.partition);
+      found != entries_.end() && event.position &&
+      found->second.position == kafka::Position{.offset = event.position->offset}) {
+    warn_(cause);
+    return event.kind == kafka::TopicEvent::Kind::records_removed
+               ? positioned(consumer.seek(event.partition, kafka::earliest))
+               : TaskResult<>();
+  }
+  // auto.offset.reset could skip records that still exist, so it does not decide.
+  if (event.kind == kafka::TopicEvent::Kind::log_truncated) {
+    HW_TRY(tolerate_gap(cause, std::nullopt));
+    const bool goes_back = event.next && event.position && event.next->offset < event.position->offset;
+    return goes_back ? TaskResult<>() : positioned(consumer.seek(event.partition, kafka::earliest));
+  }
+  HW_ASSIGN(const std::int64_t start, first_offset(consumer, event.partition));
+  // The group is ahead of a position in the target where there was nothing to write, as at a transaction marker.
+  auto committed = config_.type->stores_positions ? consumer.committed({event.partition}) : kafka::Offsets();
+  if (!committed) return kafka_error("Reading the group's offsets", committed.error());
+  if ((*committed)[event.partition] < start) HW_TRY(tolerate_gap(cause, start));
+  return positioned(consumer.seek(event.partition, start));
+}
+
+Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed) {
+  Entries entries;
+  for (const auto& [partition, offset] : altered) entries[partition] = {.position = {.offset = offset}};
+  return write(entries, removed);
+}
+
+Result<void> SinkPositions::clear() {
+  if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
+  kafka::Partitions all;
+  for (const auto& [partition, entry] : entries_) all.insert(partition);
+  return write({}, all);
+}
+
+}  // namespace highwater::connect

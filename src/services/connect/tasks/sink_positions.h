@@ -1,0 +1,71 @@
+// Keeps a sink from skipping records or reusing offsets when its topics or its group change. A group's offsets do not
+// name the topic's id, and vanish with the topic, so each commit is also stored in the worker's offset store; see
+// docs/formats/connect.md. An instance serves one task. Its calls may block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "services/connect/config/connector_config.h"
+#include "services/connect/storage/offset_store.h"
+
+namespace highwater::connect {
+
+class SinkPositions {
+ public:
+  using Warn = std::function<void(std::string_view)>;
+  SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn);
+
+  // Other tasks may have stored positions of these.
+  void on_assigned(const kafka::Partitions& added);
+  // For offset_missing, records_removed and log_truncated. Seeks, accepts the event's default, or fails.
+  TaskResult<> handle(kafka::Consumer& consumer, const kafka::TopicEvent& event);
+
+  // Whether verify() has nothing to do.
+  bool is_verified(const kafka::Partition& partition, const std::string& topic_id, bool has_records) const;
+  // Call it before the first records from `position` are delivered, and when the position of an idle partition is
+  // known. Returns another offset if the partition must continue there instead, which the group has then committed.
+  TaskResult<std::optional<std::int64_t>> verify(kafka::Consumer& consumer, const kafka::Partition& partition,
+                                                 const kafka::Position& position, bool has_records);
+  // Of verified partitions, after the group has committed them.
+  TaskResult<> store(const kafka::Offsets& offsets);
+
+  // For a user's change of a stopped sink's offsets, after which any topic is accepted.
+  Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed);
+  Result<void> clear();
+
+ private:
+  struct Entry {
+    kafka::Position position;
+    std::int32_t partition_count = 0;  // of the topic when the entry was created; 0 if unknown
+    bool is_used = false;              // records of this topic may be in the target
+  };
+  using Entries = std::map<kafka::Partition, Entry>;
+  enum class Change : std::uint8_t { none, recreated, partition_added };
+  struct History {
+    Change change = Change::none;
+    bool is_used = false;
+  };
+
+  TaskResult<> load();
+  Result<void> write(const Entries& entries, const kafka::Partitions& removed = {});
+  History history_of(const kafka::Partition& partition, const std::string& topic_id) const;
+  TaskResult<> check_offset_use(const kafka::Partition& partition, History history) const;
+  TaskResult<> tolerate_gap(std::string_view cause, std::optional<std::int64_t> next_offset);
+  TaskResult<std::int64_t> start_of_new_partition(kafka::Consumer& consumer, const kafka::Partition& partition);
+  TaskResult<> handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event);
+  TaskResult<> handle_gap(kafka::Consumer& consumer, const kafka::TopicEvent& event);
+
+  OffsetStore& store_;
+  const ConnectorConfig& config_;
+  Warn warn_;
+  std::string name_;  // in the store, in place of a source connector's
+  Entries entries_;   // current for the verified partitions of this task
+  bool is_loaded_ = false;
+};
+
+}  // namespace highwater::connect
