@@ -1,6 +1,6 @@
-// Connect's paths and types. Apache's workers do not report lag, retries or the last error.
+// Connect's paths and types. Apache's workers do not report lag, retries, progress or the last error.
 import { proxy, url } from "../../api";
-import { bytes, count } from "../../format";
+import { bytes, count, timestamp, UNKNOWN } from "../../format";
 
 export type Settings = Record<string, string>;
 
@@ -11,6 +11,7 @@ export interface Job {
   retrying?: boolean;
   last_error?: string;
   last_error_ms?: number;
+  last_progress_ms?: number;
   lag?: number;
   lag_bytes?: number;
 }
@@ -61,6 +62,9 @@ export function overallState({ connector, tasks }: Status): string {
 function total(jobs: Job[], key: "lag" | "lag_bytes"): number | undefined {
   return jobs.some((job) => key in job) ? jobs.reduce((sum, job) => sum + (job[key] ?? 0), 0) : undefined;
 }
+
+export const progressOf = (jobs: Job[]) => Math.max(0, ...jobs.map((job) => job.last_progress_ms ?? 0));
+export const progressText = (jobs: Job[]) => (progressOf(jobs) ? timestamp(progressOf(jobs)) : UNKNOWN);
 
 export const lagOf = (jobs: Job[]) => total(jobs, "lag") ?? total(jobs, "lag_bytes");
 export const lagText = (jobs: Job[]) => (jobs.some((job) => "lag" in job) ? count : bytes)(lagOf(jobs));

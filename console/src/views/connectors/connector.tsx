@@ -16,6 +16,8 @@ import {
   lagOf,
   lagText,
   overallState,
+  progressOf,
+  progressText,
   Settings,
   shortName,
   stateOf,
@@ -105,6 +107,7 @@ function Tasks({ status }: { status: Status }) {
             { title: "State", value: stateOf, cell: (task) => <State state={stateOf(task)} /> },
             { title: "Worker", value: (task) => task.worker_id },
             { title: "Lag", kind: "number", value: (task) => lagOf([task]), cell: (task) => lagText([task]) },
+            { title: "Last progress", value: (task) => progressOf([task]), cell: (task) => progressText([task]) },
             { title: "Last error", kind: "wide", cell: (task) => firstLine(errorOf(task)) },
             {
               title: "Actions",

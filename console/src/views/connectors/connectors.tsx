@@ -14,6 +14,8 @@ import {
   lagText,
   overallState,
   Plugin,
+  progressOf,
+  progressText,
   Settings,
   shortName,
   stateOf,
@@ -91,6 +93,11 @@ function List() {
                     `${tasks.filter((task) => stateOf(task) === "RUNNING").length} of ${tasks.length}`,
                 },
                 { title: "Lag", kind: "number", value: (row) => lagOf(row.tasks), cell: (row) => lagText(row.tasks) },
+                {
+                  title: "Last progress",
+                  value: (row) => progressOf(row.tasks),
+                  cell: (row) => progressText(row.tasks),
+                },
                 { title: "Last error", kind: "wide", cell: (row) => <LastError status={row} /> },
               ]}
             />

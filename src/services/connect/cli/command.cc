@@ -12,6 +12,7 @@
 #include "services/connect/api/and_then.h"
 #include "services/connect/api/connector_file.h"
 #include "services/connect/api/secrets.h"
+#include "services/datetime/calendar.h"
 
 namespace highwater::services {
 namespace {
@@ -51,6 +52,13 @@ std::string lag_of(std::span<const Json> tasks) {
   return "-";
 }
 
+std::string last_progress_of(const Json& job) {
+  const auto time_ms = job["last_progress_ms"].as_int();
+  if (!time_ms) return "-";
+  const std::string text = datetime::format_iso_timestamp(*time_ms);
+  return text.substr(0, text.rfind('.')) + "Z";
+}
+
 // A connector is RUNNING even if its tasks are not, so their trouble takes precedence.
 Row summary(const std::string& name, const Json& status) {
   const auto tasks = status["tasks"].items();
@@ -80,10 +88,10 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
     fmt::print("{}\n", Json::object({{"config", *config}, {"status", *status}}).dump_indented());
     return {};
   }
-  std::vector<Row> rows{{"PART", "STATE", "WORKER", "LAG", "LAST ERROR"}};
+  std::vector<Row> rows{{"PART", "STATE", "WORKER", "LAG", "LAST PROGRESS", "LAST ERROR"}};
   const auto add = [&](std::string part, const Json& job) {
     const std::string& error = job[job.contains("trace") ? "trace" : "last_error"].text();
-    rows.push_back({std::move(part), state_of(job), job["worker_id"].text(), lag_of({&job, 1}),
+    rows.push_back({std::move(part), state_of(job), job["worker_id"].text(), lag_of({&job, 1}), last_progress_of(job),
                     error.substr(0, error.find('\n'))});
   };
   add("connector", (*status)["connector"]);

@@ -55,7 +55,7 @@ class WorkerThread final : public Worker {
   }
 
   Result<void> ready() const override {
-    if (auto loaded = loaded_logs(); !loaded) return loaded;
+    for (const StateLog* log : {&configs_.log(), &offsets_.log(), &statuses_.log()}) HW_TRY(log->health());
     const std::lock_guard lock(mutex_);
     if (!configs_.log().exists() || !view_->leader_url.empty()) return {};
     return failure(why_not_joined());

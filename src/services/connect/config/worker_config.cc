@@ -46,6 +46,7 @@ services::TopicLogOptions read_topic(services::Context& context, const std::stri
         name.contains('.') && name != "replication.factor" && name != "cleanup.policy" && name != "file.filename";
     if (is_topic_key) options.topic_config[name] = settings.text(key);
   }
+  options.runtime = context.runtime();
   options.on_failure = [&context](const std::string& reason) { context.fail(reason); };
   return options;
 }
