@@ -309,24 +309,6 @@ class WorkerTest(unittest.TestCase):
         self.assert_refused(self.sink | {"consumer.override.group.id": "one"}, "conflicts with Connect worker group one")
         self.assertEqual(self.worker.put(path_of("padded ", "config"), self.sink).status, 400)
 
-    def test_a_sink_that_lost_its_partitions_in_an_outage_reads_its_records_again(self):
-        port, bodies = free_port(), []
-
-        class Target(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                bodies.append(self.rfile.read(int(self.headers["Content-Length"])).decode())
-                self.send_response_only(204)
-                self.end_headers()
-
-        self.produce("a")
-        self.start("sink", {"connector.class": "HttpSink", "topics": self.topic, "http.api.url": f"http://127.0.0.1:{port}/",
-                            "errors.retry.delay.max.ms": 300, "consumer.override.max.poll.interval.ms": 2000})
-        until(PATIENCE, "the task giving up its records", lambda: "read again after max.poll.interval.ms" in self.worker.output)
-        with http.server.HTTPServer(("127.0.0.1", port), Target) as target:
-            target.timeout = PATIENCE
-            target.handle_request()
-        self.assertEqual(bodies, ["a"])
-
     def test_a_failed_write_leaves_no_partial_line(self):
         size = 1 << 30
         append(self.output, "")

@@ -1,0 +1,174 @@
+"""Elasticsearch, HTTP, S3 and HDFS servers that can inject errors, and the configurations of their sinks."""
+
+import collections
+import http.server
+import json
+import re
+import threading
+import time
+import urllib.parse
+
+from connector_lab import PLAIN
+
+Request = collections.namedtuple("Request", "method target path query headers body time")
+
+
+class Mock(http.server.ThreadingHTTPServer):
+    """`faults` are (pattern of 'METHOD TARGET', response), each used once. A response is (status, body, headers), or a function of the request."""
+
+    def __init__(self, respond, faults):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.respond, self.faults, self.requests = respond, list(faults), []
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def seen(self, pattern):
+        return [request for request in self.requests if re.search(pattern, f"{request.method} {request.target}")]
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def serve(self):
+        path, _, query = self.path.partition("?")
+        request = Request(self.command, self.path, urllib.parse.unquote(path), dict(urllib.parse.parse_qsl(query, True)), self.headers,
+                          self.rfile.read(int(self.headers["Content-Length"] or 0)), time.monotonic())
+        self.server.requests.append(request)
+        fault = next((fault for fault in self.server.faults if re.search(fault[0], f"{self.command} {self.path}")), None)
+        if fault:
+            self.server.faults.remove(fault)
+        response = fault[1] if fault else self.server.respond
+        response = response(request) if callable(response) else response
+        if response is None:  # the connection breaks
+            return
+        status, body, headers = (*response, {})[:3]
+        body = body if isinstance(body, bytes) else (body if isinstance(body, str) else json.dumps(body)).encode()
+        self.send_response(status)
+        for name, value in (headers | {"Content-Length": len(body)}).items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body * (self.command != "HEAD"))
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve  # noqa: N815
+
+    def log_message(self, *_):
+        pass
+
+
+def losing_response(respond):
+    return lambda request: respond(request) and None
+
+
+class Index:
+    """Applies upserts. A document with "fail" gets that status, once if it is 429."""
+
+    def __init__(self, max_bytes=1 << 20):
+        self.documents, self.throttled, self.max_bytes = {}, set(), max_bytes
+
+    def __call__(self, request):
+        if request.path != "/_bulk":
+            return 200, {}
+        if len(request.body) > self.max_bytes:
+            return 413, ""
+        lines = [json.loads(line) for line in request.body.splitlines()]
+        return 200, {"items": [{"update": self.apply(action["update"]["_id"], change["doc"])} for action, change in zip(lines[::2], lines[1::2])]}
+
+    def apply(self, key, document):
+        if "fail" in document and key not in self.throttled:
+            self.throttled |= {key} if document["fail"] == 429 else set()
+            return {"status": document["fail"], "error": {"type": "injected", "reason": "by the test"}}
+        self.documents[key] = document["n"]
+        return {"status": 200}
+
+
+def s3_error(status, code):
+    return status, f"<Error><Code>{code}</Code><Message>injected</Message><Token>hunter2</Token></Error>"
+
+
+class Bucket:
+    def __init__(self):
+        self.files, self.uploads, self.started = {}, {}, 0
+
+    def __call__(self, request):
+        key, query = request.path.removeprefix("/bucket/"), request.query
+        if "uploads" in query:
+            self.started += 1
+            self.uploads[str(self.started)] = {}
+            return 200, f"<UploadId>{self.started}</UploadId>"
+        if "uploadId" in query:
+            if query["uploadId"] not in self.uploads:
+                return s3_error(404, "NoSuchUpload")
+            if request.method == "PUT":
+                self.uploads[query["uploadId"]][query["partNumber"]] = request.body
+                return 200, "", {"ETag": '"tag"'}
+            self.files[key] = b"".join(self.uploads.pop(query["uploadId"]).values())
+            return 200, "<CompleteMultipartUploadResult/>"
+        if "prefix" in query:
+            return 200, "<ListBucketResult>" + "".join(f"<Key>{name}</Key>" for name in self.files if name.startswith(query["prefix"]))
+        if request.method == "PUT":
+            if key in self.files:
+                return s3_error(412, "PreconditionFailed")
+            self.files[key] = request.body
+        if request.method == "DELETE":
+            return 200, self.files.pop(key, b"")
+        return (200, self.files[key]) if key in self.files else s3_error(404, "NoSuchKey")
+
+
+def hdfs_error(status, name):
+    return status, {"RemoteException": {"exception": name, "message": "injected"}}
+
+
+class FileSystem:
+    def __init__(self):
+        self.files = {}
+
+    def __call__(self, request):
+        path, operation = request.path.removeprefix("/webhdfs/v1/"), request.query["op"]
+        if operation in ("CREATE", "OPEN") and "datanode" not in request.query:
+            assert not request.body
+            return 307, "", {"Location": request.target + "&datanode"}
+        if operation == "CREATE":
+            self.files[path] = request.body
+        elif operation == "LISTSTATUS":
+            return 200, {"FileStatuses": {"FileStatus": [{"pathSuffix": name[len(path) + 1:]} for name in self.files if name.startswith(path + "/")]}}
+        elif operation == "DELETE":
+            self.files = {name: body for name, body in self.files.items() if not f"{name}/".startswith(path + "/")}
+        elif operation == "RENAME":
+            target = request.query["destination"][1:]
+            if "renameoptions" not in request.query and (target in self.files or path not in self.files):
+                return 200, {"boolean": False}
+            if path not in self.files:
+                return hdfs_error(404, "FileNotFoundException")
+            self.files[target] = self.files.pop(path)
+        elif operation != "MKDIRS":
+            return (200, self.files[path]) if path in self.files else hdfs_error(404, "FileNotFoundException")
+        return 200, {"boolean": True}
+
+
+def data_files(store):
+    return {name: [json.loads(line)["n"] for line in body.splitlines()] for name, body in dict(store.files).items() if "_commits" not in name}
+
+
+def numbered(count):
+    return [(str(n), {"n": n}) for n in range(count)]
+
+
+def elasticsearch(*urls):
+    return PLAIN | {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", "connection.url": ",".join(urls),
+                    "write.method": "upsert"}
+
+
+def http_sink(url):
+    return PLAIN | {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "http.api.url": url, "request.body.format": "json"}
+
+
+def s3(url):
+    return PLAIN | {"connector.class": "io.confluent.connect.s3.S3SinkConnector", "store.url": url, "s3.bucket.name": "bucket", "flush.size": 2,
+                    "aws.access.key.id": "id", "aws.secret.access.key": "hunter2", "format.class": "io.confluent.connect.s3.format.json.JsonFormat"}
+
+
+def hdfs(*urls):
+    return PLAIN | {"connector.class": "io.confluent.connect.hdfs.HdfsSinkConnector", "hdfs.url": ",".join(urls), "flush.size": 2,
+                    "format.class": "io.confluent.connect.hdfs.json.JsonFormat"}
