@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "client/cluster/test_broker.h"
+#include "link/call.h"
 
 namespace highwater::client {
 namespace {
@@ -63,11 +64,16 @@ TEST_CASE("a throttled client waits on its connection, and the others use anothe
     }
     return response;
   });
+  const auto is_answered = [&](std::size_t client) {
+    auto channel = test.wait(test.clients[client]->channel(1)).value();
+    return test.wait(link::call<messages::MetadataResponse>(std::move(channel), MetadataRequest{}, {})).has_value();
+  };
+  REQUIRE(test.refreshes(1));
   const Instant start = test.now();
-  REQUIRE(test.refreshes(0));
-  CHECK(test.refreshes(1));
+  REQUIRE(is_answered(0));
+  CHECK(is_answered(1));
   CHECK(test.now() < start + Duration::from_seconds(1));
-  CHECK(test.refreshes(0));
+  CHECK(is_answered(0));
   CHECK(test.now() >= start + throttle);
 }
 
