@@ -67,12 +67,12 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   TaskResult<> start() override {
     HW_TRY(connect());
-    is_replacement_ = is_recovering();
-    if (is_replacement_) commit_at_ms_ = monotonic_ms() + recovery_commit_ms;
     return start_task();
   }
 
   TaskResult<> start_task() {
+    is_replacement_ = is_recovering();
+    if (is_replacement_) commit_at_ms_ = monotonic_ms() + recovery_commit_ms;
     HW_ASSIGN(task_, blocking([this] { return config().type->start_sink(config().own, *this); }));
     return assigned_.empty() ? TaskResult<>() : blocking([this] { return task_->open(assigned_); });
   }
@@ -89,7 +89,6 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     blocking([this] { task_.reset(); });
     dead_letters_.close();
     batch_.clear();
-    closing_.clear();
     commit_at_ms_ = never;
     if (!consumer_) return;
     set_reading(false);
@@ -184,7 +183,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   TaskResult<kafka::Records> poll() {
     auto polled = consumer_->poll(Milliseconds(0));
-    close_revoked();
+    if (polled && !callback_result_) put_back(*polled);
     HW_TRY(std::exchange(callback_result_, {}));
     if (!polled) {
       is_consumer_broken_ = true;
@@ -200,12 +199,18 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return std::move(*polled);
   }
 
+  void put_back(const kafka::Records& records) {
+    kafka::Offsets starts;
+    for (const kafka::Received& record : records)
+      starts.try_emplace({std::string(record.topic), record.partition}, record.offset);
+    for (const auto& [partition, offset] : starts) static_cast<void>(consumer_->seek(partition, offset));
+  }
+
   // -- Callbacks within the consumer's poll() --
 
   bool has_usable_task() const { return task_ && callback_result_; }
 
   void on_assigned(const kafka::Partitions& added) {
-    close_revoked();
     has_joined_ = true;
     assigned_.insert(added.begin(), added.end());
     unverified_.insert(added.begin(), added.end());
@@ -218,26 +223,37 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   void on_revoked(const kafka::Partitions& removed) {
     if (has_usable_task()) callback_result_ = commit();
+    if (has_usable_task()) callback_result_ = drain_deleted(removed);
     on_lost(removed);
   }
 
   void on_lost(const kafka::Partitions& removed) {
+    if (has_usable_task()) blocking([&] { task_->close(removed); });
+    lag_at_ms_ = 0;
     bool is_in_batch = false;
     for (const kafka::Partition& partition : removed) {
       assigned_.erase(partition);
       unverified_.erase(partition);
       progress_.erase(partition);
-      closing_.insert(partition);
       is_in_batch = is_in_batch || batch_.ends.contains(partition);
     }
     // Another task may write newer records, which these would overwrite.
     if (is_in_batch) drop_task();
   }
 
-  // Not earlier, because the cause may be a deleted topic, whose event comes next and saves what is buffered.
-  void close_revoked() {
-    const kafka::Partitions removed = std::exchange(closing_, {});
-    if (has_usable_task() && !removed.empty()) blocking([&] { task_->close(removed); });
+  // The cause of a revocation may be a deleted topic, whose event would come too late to save what is buffered.
+  TaskResult<> drain_deleted(const kafka::Partitions& removed) {
+    std::map<std::string, bool> is_deleted;
+    for (const auto& [partition, progress] : progress_) {
+      if (progress.safe == progress.next || !removed.contains(partition)) continue;
+      if (!is_deleted.contains(partition.topic)) {
+        HW_ASSIGN(kafka::Admin admin, open_task_admin(config().consumer, environment_.runtime, probe_timeout));
+        const auto facts = admin.describe_topic(partition.topic);
+        is_deleted[partition.topic] = facts ? facts->id != progress.topic_id : is_unknown_topic(facts.error());
+      }
+      if (is_deleted[partition.topic]) HW_TRY(blocking([&] { return task_->drain(partition); }));
+    }
+    return {};
   }
 
   kafka::Result<void> on_topic_event(const kafka::TopicEvent& event) {
@@ -494,7 +510,6 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); }};
   kafka::Partitions assigned_;
   kafka::Partitions unverified_;                   // of assigned_: not yet compared with the stored positions
-  kafka::Partitions closing_;                      // no longer assigned, but still open in the task
   std::map<kafka::Partition, Progress> progress_;  // of assigned_, from their first record or seek
   std::set<std::string> deleted_topics_;           // of the key `topics`
   Batch batch_;                                    // pending only with a task

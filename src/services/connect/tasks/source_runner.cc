@@ -223,17 +223,14 @@ class SourceRunner final : public TaskRunner, public SourceContext {
   // The producer would wait for ever for a deleted topic, or for a partition that its successor lacks. Without an
   // answer, an id stays empty and nothing is concluded.
   TaskResult<> check_topics(bool only_new = false) {
-    const kafka::Config settings =
-        with_defaults({{"default.api.timeout.ms", "2000"}, {"request.timeout.ms", "2000"}}, config().producer);
-    HW_ASSIGN(kafka::Admin admin, open_task_admin(settings, environment_.runtime));
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(config().producer, environment_.runtime, probe_timeout));
     for (auto& [topic, id] : topic_ids_) {
       if (only_new && !id.empty()) continue;
       const auto facts = admin.describe_topic(topic);
       if (facts && id.empty()) id = facts->id;
       if (only_new && !facts) return {};
       if (facts && facts->id == id) continue;
-      const bool is_missing =
-          !facts && facts.error().code == api::wire_code(api::ErrorCode::unknown_topic_or_partition);
+      const bool is_missing = !facts && is_unknown_topic(facts.error());
       if (!facts && !is_missing && facts.error().is_transient()) return {};
       has_lost_records_ = true;
       if (!facts && !is_missing) return kafka_error("Writing to topic " + topic, facts.error());

@@ -55,15 +55,21 @@ kafka::Config with_defaults(kafka::Config base, kafka::Config defaults) {
   return base;
 }
 
-TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime) {
-  auto admin = kafka::Admin::open(
-      with_defaults(config, {{"default.api.timeout.ms", "10000"}, {"request.timeout.ms", "10000"}}), runtime);
+bool is_unknown_topic(const kafka::Error& error) {
+  return error.code == api::wire_code(api::ErrorCode::unknown_topic_or_partition);
+}
+
+TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime,
+                                         Milliseconds timeout) {
+  const std::string ms = std::to_string(timeout.count());
+  auto admin =
+      kafka::Admin::open(with_defaults(config, {{"default.api.timeout.ms", ms}, {"request.timeout.ms", ms}}), runtime);
   if (!admin) return kafka_error("Creating the admin client", admin.error());
   return std::move(*admin);
 }
 
 TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic) {
-  HW_ASSIGN(kafka::Admin admin, open_task_admin(admin_config, runtime));
+  HW_ASSIGN(kafka::Admin admin, open_task_admin(admin_config, runtime, Milliseconds(10'000)));
   if (admin.describe_topic(topic.name)) return {};
   if (topic.partitions == -1) topic.partitions.reset();
   if (topic.replicas == -1) topic.replicas.reset();

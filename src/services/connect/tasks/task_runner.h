@@ -160,8 +160,12 @@ class TaskRunner : public virtual TaskContext, private LogSink {
 std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error);
 // `base` with those of `defaults` that it lacks.
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults);
-// For the calls of a task, which give up after ten seconds.
-TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime);
+bool is_unknown_topic(const kafka::Error& error);
+// For a question about a topic that may stay without an answer.
+inline constexpr Milliseconds probe_timeout{2000};
+// Its calls give up after `timeout`, unless `config` sets another time.
+TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime,
+                                         Milliseconds timeout);
 // Succeeds if the topic exists already. Counts of -1 mean the broker's default.
 TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic);
 
