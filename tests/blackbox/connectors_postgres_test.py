@@ -27,7 +27,7 @@ class Tables(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.database = cls.enterClassContext(Postgres())
-        platform = cls.enterClassContext(Platform(BINARY))
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY))
         cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("tables") | {"exactly.once.source.support": "enabled"}))
 
     def tearDown(self):
@@ -73,6 +73,15 @@ class Tables(unittest.TestCase):
         self.database.run("CREATE TABLE narrow (id int PRIMARY KEY, n int)")
         self.feed("narrow", [keyed(1, n=1), keyed(2, n=2, more=2), keyed(3, n=3, more=3)])
         self.assertIn('topic narrow, partition 0, offset 1: the table "narrow" has no column "more"', self.lab.wait_for_failure("narrow"))
+
+    def test_offsets_of_a_recreated_topic_do_not_become_primary_keys(self):
+        self.feed("placed", [keyed(1, n=1)], **{"pk.mode": "kafka", "auto.create": "true", "delete.enabled": "false"})
+        self.lab.wait("the table", lambda: self.database.rows("SELECT 1 FROM pg_tables WHERE tablename = 'placed'"))
+        self.wait_for_rows("SELECT n FROM placed", [{"n": 1}])
+        self.platform.tool("topics", "--delete", "--topic", "placed")
+        self.lab.produce("placed", [keyed(2, n=2)])
+        self.assertRegex(self.lab.wait_for_failure("placed"), "placed was recreated.*primary keys")
+        self.assertEqual(self.database.rows("SELECT n FROM placed"), [{"n": 1}])
 
     def test_a_connector_boundary_keeps_a_snapshot_and_a_transaction_whole(self):
         self.database.run("CREATE TABLE whole (id int PRIMARY KEY); INSERT INTO whole SELECT generate_series(1, 5000)")

@@ -1,0 +1,260 @@
+"""Connectors whose topics are deleted, recreated, extended or truncated, or whose group loses its offsets."""
+
+import json
+import os
+import unittest
+
+from harness import BINARY
+
+from connect_api import SINK, SOURCE, append, cluster_settings, consume, lines_in, offsets, path_of, produce, status, wait_for_states, wait_for_task
+from connector_lab import Lab
+from connector_mocks import Bucket, FileSystem, Mock, data_files, elasticsearch, hdfs, numbered, s3
+from services import Platform
+
+TOLERANCE = "highwater.missing.records.tolerance"
+LATEST = {"consumer.override.auto.offset.reset": "latest"}
+
+
+class VersionedIndex:
+    """Refuses a document whose external version is not newer."""
+
+    def __init__(self):
+        self.documents, self.versions = {}, {}
+
+    def __call__(self, request):
+        lines = [json.loads(line) for line in request.body.splitlines()] if request.path == "/_bulk" else []
+        return 200, {"items": [{"index": self.apply(action["index"], document)} for action, document in zip(lines[::2], lines[1::2])]}
+
+    def apply(self, action, document):
+        if action.get("version", 1 << 60) <= self.versions.get(action["_id"], -1):
+            return {"status": 409, "error": {"type": "version_conflict_engine_exception"}}
+        self.documents[action["_id"]], self.versions[action["_id"]] = document["n"], action.get("version", -1)
+        return {"status": 200}
+
+
+class PositionsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.platform = cls.enterClassContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": "0", "auto.create.topics.enable": "false"}))
+        cls.worker = cls.platform.start("connect", cluster_settings("positions") | {
+            "highwater.file.allowed.paths": cls.platform.folder, "consumer.metadata.max.age.ms": 300, "consumer.heartbeat.interval.ms": 300})
+        cls.lab = Lab(cls.platform.bootstrap, cls.worker)
+
+    def setUp(self):
+        self.name = self._testMethodName
+        self.file = os.path.join(self.platform.folder, self.name)
+        self.sink = {"connector.class": SINK, "file": self.file, "topics": self.name}
+        self.addCleanup(self.lab.delete_all)
+        self.topic("--create")
+
+    def topic(self, *arguments):
+        self.platform.tool("topics", "--topic", self.name, *arguments)
+
+    def recreate(self):
+        self.topic("--delete")
+        self.topic("--create")
+
+    def send(self, lines, partition=0):
+        produce(self.platform.bootstrap, self.name, lines, "-p", str(partition))
+
+    def remove_records_below(self, offset):
+        with open(self.file + ".json", "w", encoding="utf-8") as file:
+            json.dump({"version": 1, "partitions": [{"topic": self.name, "partition": 0, "offset": offset}]}, file)
+        self.platform.tool("delete-records", "--offset-json-file", self.file + ".json")
+
+    def expect(self, lines):
+        self.lab.wait(lines, lambda: len(lines_in(self.file)) >= len(lines))
+        self.assertEqual("".join(lines_in(self.file)), lines)
+
+    def copy(self, lines, config=None):
+        self.send(lines)
+        self.lab.create(self.name, self.sink | (config or {}))
+        self.expect(lines)
+
+    def stop(self):
+        self.worker.put(path_of(self.name, "stop"))
+        wait_for_states(self.worker, self.name, "STOPPED")
+
+    def resume(self):
+        self.worker.put(path_of(self.name, "resume"))
+
+    def set_offset(self, offset):
+        change = {"offsets": [{"partition": {"kafka_topic": self.name, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}]}
+        self.assertEqual(self.worker.request("PATCH", path_of(self.name, "offsets"), change).status, 200)
+
+    def lose_offsets(self):
+        self.platform.tool("consumer-groups", "--delete", "--group", f"connect-{self.name}")
+
+    def start_at_latest(self):
+        """Returns when the sink has written "a", after a record that it skips."""
+        self.send("-")
+        self.lab.create(self.name, self.sink | LATEST)
+        wait_for_task(self.worker, self.name, lambda task: task.get("lag") == 0)
+        self.send("a")
+        self.expect("a")
+
+    def last_error(self):
+        return status(self.worker, self.name)["tasks"][0].get("last_error", "")
+
+    def test_a_deleted_topic_is_awaited_and_its_successor_read_from_the_start(self):
+        self.copy("ab")
+        self.topic("--delete")
+        self.assertIn("deleted", wait_for_task(self.worker, self.name, lambda task: task.get("retrying") and "delete" in task["last_error"])["last_error"])
+        self.topic("--create")
+        self.send("cde")
+        self.expect("abcde")
+        wait_for_task(self.worker, self.name, lambda task: "retrying" not in task)
+
+    def test_a_topic_recreated_or_extended_while_stopped_is_read_whole_despite_latest(self):
+        self.start_at_latest()
+        self.stop()
+        self.recreate()
+        self.send("bcd")
+        self.resume()
+        self.expect("abcd")
+        self.assertIn("recreated", self.last_error())
+        self.stop()
+        self.topic("--alter", "--partitions", "2")
+        self.send("e", 1)
+        self.resume()
+        self.expect("abcde")
+
+    def test_lost_offsets_skip_nothing_despite_latest(self):
+        self.start_at_latest()
+        self.stop()
+        self.lose_offsets()
+        self.send("b")
+        self.resume()
+        self.expect("ab")
+        self.assertIn("continuing at the stored offset 2", self.last_error())
+
+    def test_lost_offsets_repeat_the_topic_and_fail_after_retention(self):
+        self.copy("ab")
+        self.stop()
+        self.lose_offsets()
+        self.resume()
+        self.expect("abab")
+        self.assertIn("from offset 0 to 1 again", self.last_error())
+        self.stop()
+        self.lose_offsets()
+        self.send("cd")
+        self.remove_records_below(3)
+        self.resume()
+        self.assertIn(TOLERANCE, self.lab.wait_for_failure(self.name))
+        self.stop()
+        self.assertEqual(self.worker.delete(path_of(self.name, "offsets")).status, 200)
+        self.resume()
+        self.expect("ababd")
+
+    def test_removed_records_fail_a_sink_until_its_user_decides(self):
+        self.copy("a", {"errors.tolerance": "all"})
+        self.stop()
+        self.send("bcd")
+        self.remove_records_below(3)
+        self.resume()
+        self.assertRegex(self.lab.wait_for_failure(self.name), f"{self.name}.*{TOLERANCE}=all.*offset to 3 with PATCH")
+        self.stop()
+        self.set_offset(0)
+        self.resume()
+        self.expect("ad")
+        self.stop()
+        self.send("ef")
+        self.remove_records_below(5)
+        self.lab.create(self.name, self.sink | LATEST | {TOLERANCE: "all"})
+        self.resume()
+        self.expect("adf")
+        self.assertIn("continuing because of", self.last_error())
+
+    def archive(self, sink, store):
+        config = sink(self.enterContext(Mock(store, [])).url) | {"topics": self.name}
+        self.lab.produce(self.name, numbered(3))
+        self.lab.create(self.name, config)
+        self.lab.wait("the first file", lambda: offsets(self.worker, self.name) == [{"kafka_offset": 2}])
+        return config
+
+    def test_s3_files_of_an_earlier_topic_are_kept_and_nothing_is_skipped(self):
+        bucket = Bucket()
+        config = self.archive(s3, bucket)
+        self.stop()
+        for name, body in dict(bucket.files).items():
+            if "_commits" in name:  # as an earlier release wrote it
+                bucket.files[name] = json.dumps({key: value for key, value in json.loads(body).items() if key != "topic_id"}).encode()
+        self.resume()
+        self.lab.wait("the adopted id", lambda: any(b"topic_id" in body for body in dict(bucket.files).values()))
+        self.stop()
+        self.recreate()
+        self.lab.produce(self.name, numbered(14)[10:])
+        self.resume()
+        self.assertRegex(self.lab.wait_for_failure(self.name), "was recreated.*another topics.dir")
+        self.stop()
+        self.lab.create(self.name, config | {"topics.dir": "second"})
+        self.resume()
+        self.lab.wait("the new files", lambda: list(data_files(bucket).values()) == [[0, 1], [10, 11], [12, 13]])
+
+    def test_hdfs_saves_the_open_file_of_a_deleted_topic_and_fails_on_its_successor(self):
+        files = FileSystem()
+        self.archive(hdfs, files)
+        self.topic("--delete")
+        self.lab.wait("the open file", lambda: list(data_files(files).values()) == [[0, 1], [2]])
+        self.topic("--create")
+        self.lab.produce(self.name, numbered(16)[10:])
+        self.assertIn("was recreated", self.lab.wait_for_failure(self.name))
+        self.assertEqual(list(data_files(files).values()), [[0, 1], [2]])
+
+    def index(self, config):
+        index = VersionedIndex()
+        self.lab.produce(self.name, [("k", {"n": 0}), ("k", {"n": 1})])
+        self.lab.create(self.name, elasticsearch(self.enterContext(Mock(index, [])).url) | {"topics": self.name, "write.method": "insert"} | config)
+        self.lab.wait("the documents", lambda: 1 in index.documents.values())
+        return index
+
+    def test_elasticsearch_versions_fail_after_a_recreation_until_the_offsets_are_reset(self):
+        index = self.index({})
+        self.stop()
+        self.recreate()
+        self.lab.produce(self.name, [("k", {"n": 2})])
+        self.resume()
+        self.assertRegex(self.lab.wait_for_failure(self.name), "was recreated.*document versions.*DELETE")
+        self.stop()
+        index.versions.clear()
+        self.assertEqual(self.worker.delete(path_of(self.name, "offsets")).status, 200)
+        self.resume()
+        self.lab.wait("the new document", lambda: index.documents == {"k": 2})
+        self.topic("--alter", "--partitions", "2")
+        self.assertIn("more partitions", self.lab.wait_for_failure(self.name))
+
+    def test_elasticsearch_ids_allow_more_partitions_but_no_recreation(self):
+        index = self.index({"key.ignore": "true"})
+        self.topic("--alter", "--partitions", "2")
+        self.send(['{"n":2}'], 1)
+        self.lab.wait("the new partition", lambda: len(index.documents) == 3)
+        self.recreate()
+        self.send(['{"n":3}'])
+        self.assertRegex(self.lab.wait_for_failure(self.name), "was recreated.*document ids")
+        self.assertEqual(sorted(index.documents.values()), [0, 1, 2])
+
+    def test_sources_name_a_deleted_topic_and_write_to_its_successor(self):
+        def payloads(topic):
+            return {record["payload"] for record in consume(self.platform.bootstrap, topic)}
+
+        rules = {"topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1}
+        spread = {"producer.override.batch.size": 0}
+        for topic in ("created", "narrowed"):
+            self.platform.tool("topics", "--create", "--topic", topic, "--partitions", "4")
+        append(self.file, "a\n")
+        for topic, more in ((self.name, {}), ("created", rules), ("narrowed", spread)):
+            self.lab.create(topic, {"connector.class": SOURCE, "file": self.file, "topic": topic, "errors.retry.delay.max.ms": 300} | more)
+        for topic in self.lab.names:
+            self.lab.wait("the offset", lambda topic=topic: offsets(self.worker, topic))
+            self.platform.tool("topics", "--delete", "--topic", topic)
+        self.platform.tool("topics", "--create", "--topic", "narrowed", "--partitions", "1")
+        lines = {str(number) for number in range(50)}
+        append(self.file, "".join(f"{line}\n" for line in lines))
+        wait_for_task(self.worker, self.name, lambda task: task.get("retrying") and f"Topic {self.name} does not exist" in task["last_error"])
+        self.topic("--create")
+        for topic in self.lab.names:
+            self.lab.wait(f"the lines in {topic}", lambda topic=topic: payloads(topic) == lines, interval=0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()
