@@ -5,6 +5,7 @@
 #include <ctime>
 #include <utility>
 
+#include "foundation/base/check.h"
 #include "io/linux/clock.h"
 #include "io/linux/start_thread.h"
 
@@ -21,6 +22,16 @@ Duration cpu_time_of(pthread_t thread) {
 Instant next_step_at(Instant now, Milliseconds delay) {
   constexpr Milliseconds longest = std::chrono::hours(24 * 365 * 100);  // nanoseconds must not overflow
   return delay > longest ? Instant::never() : now + Duration::from_ms(std::max(delay, Task::at_once).count());
+}
+
+// Not a thread_local: the code is compiled for executables, whose access to one does not link into a shared library.
+pthread_key_t worker_key() {
+  static const pthread_key_t key = [] {
+    pthread_key_t created{};
+    HW_CHECK(pthread_key_create(&created, nullptr) == 0);
+    return created;
+  }();
+  return key;
 }
 
 }  // namespace
@@ -127,10 +138,7 @@ void TaskPool::end_worker(Scheduler::ThreadId id, Lock& lock) {
   workers_.erase(id);
 }
 
-TaskPool::Worker*& TaskPool::current_worker() {
-  static thread_local Worker* worker = nullptr;
-  return worker;
-}
+TaskPool::Worker* TaskPool::current_worker() { return static_cast<Worker*>(pthread_getspecific(worker_key())); }
 
 bool TaskPool::is_own_thread() {
   const Lock lock(mutex_);
@@ -140,9 +148,9 @@ bool TaskPool::is_own_thread() {
 
 void* TaskPool::enter_worker(void* worker) {
   pthread_setname_np(pthread_self(), "hw-task");
-  current_worker() = static_cast<Worker*>(worker);
+  HW_CHECK(pthread_setspecific(worker_key(), worker) == 0);
   current_worker()->pool->run_worker(*current_worker());
-  current_worker() = nullptr;  // destructors of thread-local objects may still use a client
+  pthread_setspecific(worker_key(), nullptr);  // destructors of thread-local objects may still use a client
   return nullptr;
 }
 

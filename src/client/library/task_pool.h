@@ -54,7 +54,7 @@ class TaskPool {
   using Lock = std::unique_lock<std::mutex>;
 
   explicit TaskPool(Scheduler::Limits limits) : scheduler_(limits) {}
-  static Worker*& current_worker();
+  static Worker* current_worker();
   static void* enter_worker(void* worker);
   static void* enter_timer(void* pool);
   void run_worker(Worker& worker);
