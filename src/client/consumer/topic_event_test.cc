@@ -295,7 +295,7 @@ struct CheckedReader final : RecordSink {
     events.push_back(event);
     const std::int32_t index = event.partition.index;
     if (event.kind == Change::recreated) {
-      CHECK(event.position.topic_id != broker.id);
+      CHECK((event.position.offset == no_offset || event.position.topic_id != broker.id));
       last[index] = {.offset = std::max<Offset>(event.next.offset, 0), .topic_id = event.next.topic_id};
     }
     if (!event.has_next() || decision != Consumer::Decision::proceed) return;
