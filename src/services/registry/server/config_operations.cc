@@ -1,4 +1,6 @@
 // /config, /mode and /contexts.
+#include <set>
+
 #include "services/registry/operations/configuration.h"
 #include "services/registry/operations/deletion.h"
 #include "services/registry/server/call.h"
@@ -67,6 +69,15 @@ Outcome<Json> list_contexts(const Call& call) {
   auto names = call.store.view()->contexts();
   const std::string prefix = context_named(call.request.query("contextPrefix").value_or(""));
   std::erase_if(names, [&](const std::string& name) { return !name.starts_with(prefix); });
+  if (call.rights.are_unlimited() || call.rights.to_configure(global_scope)) return call.paged(names);
+  // A context is shown with one of its subjects, or to a user whose ACL covers all of it.
+  auto subjects = call.store.view()->subjects_with_prefix(":*:", Show::all);
+  for (const std::string& name : names) subjects.push_back(SubjectName{name, ""}.qualified());
+  const auto readable = call.rights.readable(std::move(subjects));
+  if (!readable) return std::unexpected(readable.error());
+  std::set<std::string_view> visible{default_context};
+  for (const std::string& subject : *readable) visible.insert(context_of(subject));
+  std::erase_if(names, [&](const std::string& name) { return !visible.contains(name); });
   return call.paged(names);
 }
 
