@@ -96,6 +96,18 @@ SqlResult<void> check_permissions(const Session& session, const Command& command
   return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id));
 }
 
+// The engine registers a schema before it creates the topic, so a denial must come first. The cluster decides, because
+// CREATE on the cluster also counts.
+SqlResult<void> check_may_create(const Session& session, const std::string& topic) {
+  HW_ASSIGN(const bool may_create, is_granted(require(*session.user, Operation::create, topic)));
+  kafka::Admin& admin = session.clients->admin();
+  if (may_create || admin.describe_topic(topic)) return {};
+  const auto valid = admin.validate_topic({.name = topic});
+  if (valid) return {};
+  const auto refusal = cluster_error(fmt::format("Cannot create topic '{}'", topic), valid.error());
+  return refusal.error().kind == ErrorKind::denied ? SqlResult<void>(refusal) : SqlResult<void>();
+}
+
 // So that a query sees every record that is written after its statement has returned, however late it starts.
 SqlResult<StartPositions> start_offsets(Clients& clients, const PersistentQuery& query) {
   StartPositions ends;
@@ -138,6 +150,7 @@ SqlResult<Applied> validate_one(const Session& session, const Statement& stateme
     HW_TRY(check_query_share(session, engine));
   HW_ASSIGN(Applied applied, engine.apply(command));
   HW_TRY(check_permissions(session, command, applied, engine));
+  if (command.source) HW_TRY(check_may_create(session, command.source->topic));
   return applied;
 }
 
