@@ -81,7 +81,7 @@ class Owners(unittest.TestCase):
         first, second = self.start_sql("new"), self.start_sql("new")
         self.ksql("CREATE TYPE gone AS INT; DROP TYPE gone;", self.b, server=first)
         *_, created, dropped = self.read(topic)
-        strays = [(None, '{"hello":1}'), ("k", None), ("k", b"\xff"), ("k", unsigned("CREATE TYPE forged AS INT;")), ("k", '{"format":99}'),
+        strays = [(None, '{"hello":1}'), ("k", None), ("k", b"\x00"), ("k", unsigned("CREATE TYPE forged AS INT;")), ("k", '{"format":99}'),
                   ("type/`GONE`/create", created), ("type/`GONE`/drop", dropped.replace("DROP TYPE gone", "CREATE TYPE forged AS INT"))]
         for key, value in strays:
             self.write(topic, value, key, self.a)
@@ -195,7 +195,7 @@ class Owners(unittest.TestCase):
         changes = {"connector.class": "PostgresConnector", "topic.prefix": "a.db", "database.hostname": "127.0.0.1", "database.user": "u", "database.dbname": "d"}
         for config, code, words in (
                 (sink | {"topics": "a.in,b.in"}, 403, "READ on topic b.in"), (self.sink("a.c", topics_regex="a.*"), 403, "topic a<any>"),
-                (self.sink("a.c", topics_regex=r"a\.x|b\..+"), 403, "topic b<any>"), (self.sink("a.c", topics_regex=r"a\.denied\.\w"), 403, "every topic"),
+                (self.sink("a.c", topics_regex=r"a\.x|b\..+"), 403, "topic b.<any>"), (self.sink("a.c", topics_regex=r"a\.denied\.\w"), 403, "every topic"),
                 (sink | {"errors.deadletterqueue.topic.name": "b.dead"}, 403, "WRITE on topic b.dead"),
                 (sink | {"consumer.override.group.id": "b.group"}, 403, "READ on group b.group"), (source | routed, 403, "WRITE on topic b.in"),
                 (source | {"offsets.storage.topic": "b.offsets"}, 403, "b.offsets"),

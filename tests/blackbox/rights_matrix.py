@@ -46,11 +46,8 @@ FRAME = [*calls("", "GET /healthz", "GET /readyz"), Call("GET /metrics", SEE_CLU
 
 SCHEMA = {"schema": record("Plain", n="int")}
 VERSION = "/subjects/{subject}/versions/{version}"
-REGISTRY = [
-    *FRAME,
-    *calls("", "GET /", "POST /", "GET /contexts/{context}", "GET /v1/metadata/version", "GET /v1/metadata/deployment", "GET /v1/metadata/id",
-           "GET /status/ready", "GET /_health", "GET /schemas/types", "GET /config", "GET /mode"),
-    listing("GET /subjects", SEE), listing("GET /schemas", SEE), listing("GET /contexts", SEE),
+OPERATIONS = [
+    *calls("", "GET /schemas/types", "GET /config", "GET /mode"), listing("GET /subjects", SEE), listing("GET /schemas", SEE),
     *calls(SEE, "GET /schemas/ids/{id}", "GET /schemas/ids/{id}/schema", "GET /schemas/guids/{guid}", "GET " + VERSION, f"GET {VERSION}/schema",
            shows="hush"),
     *calls(SEE, "GET /schemas/ids/{id}/versions", "GET /schemas/ids/{id}/subjects", "GET /schemas/guids/{guid}/ids",
@@ -59,12 +56,26 @@ REGISTRY = [
     Call("POST /subjects/{subject}", SEE, SCHEMA, "/subjects/b.plain-value"),
     *calls(SEE, "POST /compatibility/subjects/{subject}/versions", "POST /compatibility" + VERSION, body=SCHEMA),
     Call("POST /subjects/{subject}/versions", WRITE, SCHEMA, "/subjects/b.new-value/versions"),
-    Call("DELETE " + VERSION, "topic:DELETE", path="/subjects/b.plain-value/versions/1"),
+    Call("DELETE " + VERSION, "topic:DELETE", path="/subjects/b.new-value/versions/1"),
     Call("DELETE /subjects/{subject}", "topic:DELETE", path="/subjects/b.spare-value"),
     *(entry for kind, body in (("config", {"compatibility": "FULL"}), ("mode", {"mode": "READWRITE"})) for entry in (
         Call(f"PUT /{kind}/{{subject}}", CONFIGURE, body), Call(f"GET /{kind}/{{subject}}", SEE), Call(f"DELETE /{kind}/{{subject}}", CONFIGURE),
         Call(f"PUT /{kind}", CONFIGURE_CLUSTER, body), Call(f"DELETE /{kind}", CONFIGURE_CLUSTER))),
-    Call("DELETE /contexts/{context}", CONFIGURE_CLUSTER, status=(204, 404)),
+]
+
+
+def in_context(call):
+    """The same call below the path of the default context. What it deletes may be gone by then."""
+    method, pattern = call.route.split()
+    return replace(call, route=f"{method} /contexts/{{context}}{pattern}", path="/contexts/:.:" + (call.path or pattern),
+                   status=(200, 404) if method == "DELETE" else call.status)
+
+
+REGISTRY = [
+    *FRAME, *OPERATIONS, *map(in_context, OPERATIONS),
+    *calls("", "GET /", "POST /", "GET /contexts/{context}", "GET /v1/metadata/version", "GET /v1/metadata/deployment", "GET /v1/metadata/id",
+           "GET /status/ready", "GET /_health"),
+    listing("GET /contexts", SEE), Call("DELETE /contexts/{context}", CONFIGURE_CLUSTER, status=(204, 404)),
 ]
 
 V3 = "/v3/clusters/{cluster}"
@@ -86,14 +97,15 @@ def config_calls(path, resource, key):
 REST = FRAME + or_not_found([
     *calls("", "GET /", "GET /brokers", "GET /v3/clusters", "GET " + V3, f"GET {V3}/brokers", f"GET {V3}/brokers/{{broker}}"),
     listing("GET /topics", SEE), listing(f"GET {V3}/topics", SEE), listing(f"GET {V3}/brokers/{{broker}}/partition-replicas", SEE),
-    *calls(SEE, "GET /topics/{topic}", "GET /topics/{topic}/partitions", "GET /topics/{topic}/partitions/{partition}",
+    Call("GET /topics/{topic}", f"{SEE} topic:DESCRIBE_CONFIGS"),
+    *calls(SEE, "GET /topics/{topic}/partitions", "GET /topics/{topic}/partitions/{partition}",
            "GET /topics/{topic}/partitions/{partition}/offsets", "GET " + TOPIC, f"GET {TOPIC}/partitions",
            *(f"GET {TOPIC}/partitions/{{partition}}{more}" for more in ("", "/replicas", "/replicas/{replica}", "/offset"))),
     Call(f"GET {TOPIC}/partitions/{{partition}}/reassignment", SEE_CLUSTER, path=V3 + "/topics/-/partitions/-/reassignment"),
     *calls(WRITE, "POST /topics/{topic}", "POST /topics/{topic}/partitions/{partition}", body={"records": [{"value": {}}]},
            media_type="application/vnd.kafka.json.v2+json"),
     Call("POST /events/{topic}", WRITE, {}), Call(f"POST {TOPIC}/records", WRITE, V3_RECORD),
-    Call(f"POST {TOPIC}/records:batch", WRITE, {"entries": [V3_RECORD | {"id": "1"}]}, status=(207,), refusal=(207,), shows='"offset"'),
+    Call(f"POST {TOPIC}/records:batch", WRITE, {"entries": [V3_RECORD | {"id": "1"}]}, status=(207,), shows='"offset"'),
     Call(f"POST {V3}/topics", "topic:CREATE", {"topic_name": "b.by-rest", "partitions_count": 1}),
     Call("PATCH " + TOPIC, "topic:ALTER", {"partitions_count": 2}, V3 + "/topics/b.spare1"),
     Call("DELETE " + TOPIC, "topic:DELETE", path=V3 + "/topics/b.spare1"),
@@ -103,7 +115,7 @@ REST = FRAME + or_not_found([
     listing(f"GET {V3}/consumer-groups", SEE_GROUP),
     *calls(SEE_GROUP, *(f"GET {GROUP}{more}" for more in ("", "/consumers", "/consumers/{consumer}", "/consumers/{consumer}/assignments"))),
     Call(f"GET {GROUP}/consumers/{{consumer}}/assignments/{{topic}}/partitions/{{partition}}", SEE_GROUP),
-    Call(f"GET {GROUP}/lags", SEE_GROUP), Call(f"GET {GROUP}/lag-summary", SEE_GROUP),
+    Call(f"GET {GROUP}/lags", SEE_GROUP), Call(f"GET {GROUP}/lag-summary", f"{SEE_GROUP} {SEE}"),
     Call(f"GET {GROUP}/lags/{{topic}}/partitions/{{partition}}", f"{SEE_GROUP} {SEE}"),
     Call("POST /consumers/{group}", "group:READ", {}),
     *calls(OWNER, f"GET {INSTANCE}/records", f"GET {INSTANCE}/subscription", f"DELETE {INSTANCE}/subscription"),
@@ -217,7 +229,8 @@ CONSOLE = FRAME + or_not_found([
     Call("PATCH /api/quotas", "cluster:ALTER_CONFIGS", {"entity": {"user": "c"}, "quotas": {"producer_byte_rate": 1000}}),
     *calls(ALTER_CLUSTER, "POST /api/acls", "DELETE /api/acls", body=ACL), *calls(ALTER_CLUSTER, "PUT /api/users", "DELETE /api/users", body=USER),
     *calls(ALTER_CLUSTER, "POST /api/elections", "DELETE /api/balance"),
-    *calls(SEE_CLUSTER, "POST /api/balance/plan", "POST /api/balance", body=BALANCE),  # one broker: nothing moves
+    Call("POST /api/balance/plan", SEE_CLUSTER, BALANCE),
+    Call("POST /api/balance", f"{SEE_CLUSTER} cluster:DESCRIBE_CONFIGS", BALANCE),  # one broker: nothing moves
     Call("POST /api/reassignments/plan", SEE, '{"topics": ["b.data"], "brokers": [{broker}]}'),
     Call("POST /api/reassignments", ALTER_CLUSTER, '{"partitions": [{"topic": "b.data", "partition": 0, "replicas": [{broker}]}]}'),
     listing("GET /api/topics", SEE), listing("GET /api/topic-sizes", SEE), listing("GET /api/partitions", SEE),

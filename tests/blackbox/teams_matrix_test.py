@@ -5,9 +5,12 @@ others. The routes come from the services' routers and the statements from the p
 """
 
 import collections
+import functools
+import http.client
 import json
 import os
 import re
+import ssl
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -19,13 +22,22 @@ from rights_matrix import MATRIX, OFFSETS, OWNER, SCHEMA, sink
 
 from connect_api import cluster_settings, create, lines_in, wait_for_states
 from schema_registry import ok, record, register
-from services import Platform, write_properties
+from services import Http, Platform, write_properties
 from waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 COMMANDS = "_confluent-ksql-default__command_topic"
 PROCESSING_LOG = "default_ksql_processing_log"
 TEAM_RESOURCES = ("topic", "group", "connector")
+
+
+class Client(Http):
+    """Shares its TLS context, which takes longer to make than a call."""
+
+    context_for = staticmethod(functools.cache(lambda ca: ssl.create_default_context(cafile=ca)))
+
+    def connect(self):
+        return http.client.HTTPSConnection(self.url.removeprefix("https://"), timeout=PATIENCE, context=self.context_for(self.ca))
 
 
 def acls(user, team, right, permission="ALLOW"):
@@ -64,7 +76,8 @@ def users_and_acls():
             # Rights on the cluster can stand in for others.
             kept = [*everything, "commands:ALL", *(["cluster:ALL"] if right.startswith("cluster:") else [])]
             users[lacker(right)] = [acl for each in kept for acl in acls(lacker(right), "b", each)]
-            users[lacker(right)] += [] if right == OWNER else acls(lacker(right), "b", right, "DENY")
+            for denied in {right, right.replace("group:", "connector:")} - {OWNER}:  # a sink has a group too
+                users[lacker(right)] += acls(lacker(right), "b", denied, "DENY")
     return users
 
 
@@ -96,11 +109,12 @@ class TwoTeams(unittest.TestCase):
 
     @classmethod
     def client(cls, service, user):
-        return cls.services[service].as_user((user, "secret"))
+        return Client(cls.services[service].url, cls.platform.ca, (user, "secret"))
 
     def test_every_route_and_statement_has_an_entry(self):
         for verb, service in self.services.items():
-            self.assertEqual({call.route for call in MATRIX[verb]}, set(re.findall(r"Route (\S+ /[^\s\"]*)", service.output)), verb)
+            with self.subTest(verb):
+                self.assertEqual({call.route for call in MATRIX[verb]}, set(re.findall(r"Route (\S+ /[^\s\"]*)", service.output)))
         header = (Path(__file__).parents[2] / "src/services/sql/syntax/statement.h").read_text()
         kinds = re.findall(r"(?m)^  (\w+),", header.split("enum class StatementKind")[1].split("};")[0])
         self.assertEqual({call.statement for call in MATRIX["sql-server"]} - {""}, set(kinds))
@@ -163,9 +177,10 @@ class TwoTeams(unittest.TestCase):
         ok(rest.post("/events/b.data?key=k", {"hush": "hush is no number"}))
         for group in ("b.idle", "b.spare", "b.hush"):
             ok(console.put(f"/api/group/offsets?id={group}", OFFSETS))
-        for name in ("b.sink", "b.stopped", "b.hush"):
+        for name in ("b.sink", "b.stopped"):
             create(connect, name, sink(name) | {"file": f"{self.files}/{name}/hush"})
             wait_for_states(connect, name, "RUNNING", "RUNNING")
+        create(connect, "b.hush", {"connector.class": "FileStreamSource", "topic": "b.hush", "file": f"{self.files}/b.hush/in"})
         self.assertEqual(connect.put("/connectors/b.stopped/stop").status, 204)
         wait_for_states(connect, "b.stopped", "STOPPED")
         ok(sql.post("/ksql", {"ksql": "SET 'auto.offset.reset' = 'earliest'; CREATE TYPE b_type AS INT;" + "".join(
@@ -207,7 +222,9 @@ class TwoTeams(unittest.TestCase):
             with self.subTest(f"{user} at {verb}: {call.route} {call.body or ''}"):
                 self.assertIn(status, call.refusal, text[:500])
                 self.assertNotRegex(text, r"hush|b[._](packages|sections)" + (f"|{call.shows}" if call.shows else ""))
-        self.assertEqual(self.state(), before)
+        for part, after in self.state().items():
+            with self.subTest(part):
+                self.assertEqual(after, before[part])
         for text in ("SELECT * FROM KSQL_PROCESSING_LOG;", f"PRINT '{PROCESSING_LOG}' FROM BEGINNING LIMIT 1;"):
             self.assertEqual(self.client("sql-server", "team-a").post("/query", {"ksql": text}).status, 403)
         for verb, calls in MATRIX.items():
