@@ -1,11 +1,11 @@
-// A small service and command on the service frame, for http_server_test.py and service_frame_test.py.
+// A small service and command on the service frame, for http_server_test.py and service_*_test.py.
 #include <fmt/core.h>
 
 #include <atomic>
 #include <stdexcept>
 
 #include "services/cli/endpoint.h"
-#include "services/frame/service.h"
+#include "services/frame/owner_rights.h"
 
 namespace highwater::services {
 namespace {
@@ -28,7 +28,7 @@ void echo_stream(const ExchangePtr& exchange) {
 class SampleService final : public Service {
  public:
   explicit SampleService(Context& context)
-      : context_(context), greeting_(context.settings().text("greeting", "hello")) {
+      : context_(context), owners_(context), greeting_(context.settings().text("greeting", "hello")) {
     http::Router& router = context.router();
     router.add("GET", "/greeting", [this](const Request&) { return Response::json(200, greeting_); }, {Run::loop});
     router.add("POST", "/echo", [](const Request& request) { return Response::text(200, request.body); });
@@ -37,6 +37,8 @@ class SampleService final : public Service {
     router.add("GET", "/throw", [](const Request&) -> Response { throw std::runtime_error("on purpose"); });
     router.add("GET", "/check/{resource}/{name...}", std::bind_front(&SampleService::check, this));
     router.add("PUT", "/topics/{name}", std::bind_front(&SampleService::create_topic, this));
+    router.add("GET", "/grants/{name}", std::bind_front(&SampleService::record_grants, this));
+    router.add("POST", "/loss", std::bind_front(&SampleService::find_loss, this));
     router.add_async("POST", "/fail", [this](const ExchangePtr&) { context_.fail("on purpose"); });
     router.add_async("POST", "/duplex", echo_stream, {Run::thread, http::Body::streamed});
     router.add_async("GET", "/endless", std::bind_front(&SampleService::write_endlessly, this), {Run::thread});
@@ -61,6 +63,17 @@ class SampleService final : public Service {
     return created ? Response{201} : Response::text(403, created.error().text);
   }
 
+  Response record_grants(const Request& request) {
+    const Permission read{api::AclOperation::read, api::AclResource::topic, request.parameter("name")};
+    if (auto denied = context_.deny(request, read)) return std::move(*denied);
+    return Response::json(200, owners_.record(*user_of(request), {&read, 1}).value().to_json());
+  }
+
+  Response find_loss(const Request& request) {
+    const auto loss = owners_.find_loss(OwnerGrants::from_json(Json::parse(request.body).value()));
+    return loss ? Response::json(200, loss->value_or("")) : Response::text(503, loss.error().text);
+  }
+
   void write_endlessly(const ExchangePtr& exchange) {
     ++waiting_;
     exchange->begin({});
@@ -75,6 +88,7 @@ class SampleService final : public Service {
   }
 
   Context& context_;
+  OwnerRights owners_;
   std::string greeting_;
   std::atomic<int> waiting_ = 0;
 };

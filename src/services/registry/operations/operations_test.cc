@@ -130,6 +130,14 @@ TEST_CASE("a malformed record changes nothing but still reserves its id") {
   CHECK(state.max_id(".") == 7);
 }
 
+TEST_CASE("a stray record is reported and keeps nobody from registering") {
+  Registry registry;
+  CHECK(!registry.state.apply(schema_key({"a", 1}), R"({"id":2147483647})", 0));
+  CHECK(!registry.state.apply(R"({"keytype":"MODE"})", R"({"mode":"hello"})", 0));
+  CHECK(!registry.state.apply(R"({"keytype":"hello"})", "{}", 0));
+  CHECK(registry.add("b", fixed(1)).value()["id"] == 1);
+}
+
 TEST_CASE("configured rules from another registry do not add a version at each registration") {
   Registry registry;
   const Json config = *Json::parse(R"({"overrideRuleSet":{"domainRules":[{"type":"CEL","name":"r","doc":null}]}})");

@@ -73,7 +73,7 @@ Result<void> State::apply(std::string_view key_text, std::optional<std::string_v
   } else if (type == "NOOP" && SubjectName::parse(scope).name == max_id_subject) {
     Id& max_id = contexts_[std::string(context_of(scope))].max_id;
     max_id = std::max(max_id, int32_of((*value)["maxId"]).value_or(0));
-  } else if (type != "NOOP" && type != "CLEAR_SUBJECT") {
+  } else if (type != "NOOP" && type != "CLEAR_SUBJECT" && type != "ASSOC") {
     return failure("its keytype is unknown");
   }
   return {};
