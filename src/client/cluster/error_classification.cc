@@ -87,7 +87,9 @@ Rule membership_rule(ErrorCode code) {
   if (is_among(code,
                {rebalance_in_progress, unknown_member_id, illegal_generation, member_id_required, fenced_member_epoch}))
     return ErrorAction::rejoin;
-  if (is_retriable(classify(code)) || is_among(code, {group_authorization_failed, topic_authorization_failed}))
+  // A member goes on once it has the permission or valid credentials.
+  if (is_retriable(classify(code)) ||
+      is_among(code, {group_authorization_failed, topic_authorization_failed, sasl_authentication_failed}))
     return std::nullopt;
   return ErrorAction::fatal;
 }
