@@ -57,7 +57,8 @@ class Identity(unittest.TestCase):
         cls.registry = platform.start("registry", LOGIN)
         cls.rest = platform.start("rest", LOGIN | {
             "schema.registry.url": cls.registry.url, "schema.registry.ssl.truststore.location": platform.ca,
-            "schema.registry.basic.auth.user.info": ":".join(platform.auth), "consumer.fetch.max.wait.ms": 100})
+            "schema.registry.basic.auth.user.info": ":".join(platform.auth), "consumer.fetch.max.wait.ms": 100,
+            "consumer.heartbeat.interval.ms": 100})
         cls.console = platform.start("console", LOGIN)
         cls.cluster = ok(cls.rest.get("/v3/clusters"))["data"][0]["cluster_id"]
         eventually("the ACL", lambda: cls.sample.as_user(cls.ann).get("/check/topic/a.x").status == 200)
@@ -106,7 +107,8 @@ class Identity(unittest.TestCase):
         first = token("ann", 4)
         path = self.open_consumer(first, "a.expired", "a.expired")
         self.assertEqual(self.read(first, path), [1])
-        eventually("the token's end", lambda: self.rest.as_user(first).get("/topics").status == 401)
+        refused = self.platform.broker.output.count("Failed authentication")
+        eventually("the consumer's failed logins", lambda: self.platform.broker.output.count("Failed authentication") > refused + 3)
         self.produce("a.expired", 2)
         self.assertEqual(self.read(token("ann"), path), [2])
 

@@ -115,11 +115,11 @@ TEST_CASE("a trickle of bytes does not extend the read timeout") {
   }
 }
 
-TEST_CASE("a body beyond the memory limit gets a 503 and is freed") {
+TEST_CASE("a body beyond the memory limit gets a 413 and is freed") {
   SessionFixture fixture({.memory_bytes = 10'000});
   CHECK(status_of(fixture.send(head("POST /echo", "Content-Length: 99999\r\nExpect: 100-continue\r\n"))) == 100);
   fixture.send(std::string(10'000, 'x'));
-  CHECK(status_of(fixture.send("x")) == 503);
+  CHECK(status_of(fixture.send("x")) == 413);
   fixture.session.reset();
   CHECK(fixture.dispatcher.budget().used() == 0);
 }

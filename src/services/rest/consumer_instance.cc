@@ -9,6 +9,7 @@
 #include "http/server/json_body.h"
 #include "http/server/usage.h"
 #include "io/linux/clock.h"
+#include "protocol/api/error_code.h"
 
 namespace highwater::rest {
 namespace {
@@ -16,6 +17,9 @@ namespace {
 // The response grows by doubling, and base64 or escapes enlarge the bytes.
 constexpr std::size_t response_copies = 3;
 constexpr std::size_t record_envelope_bytes = 128;
+// A paused consumer starts with nothing fetched, and would never return a record to callers that do not wait.
+constexpr Duration resumed_timeout_min = Duration::from_ms(500);
+constexpr Duration stale_refusal_time = Duration::from_seconds(5);  // longer than the pause between two logins
 
 std::size_t payload_bytes(const kafka::Received& record) {
   return record.key.value_or("").size() + record.value.value_or("").size();
@@ -110,6 +114,11 @@ Outcome<kafka::Records> ConsumerInstance::wait_for_records(Duration timeout, htt
   for (;;) {
     const Duration left = std::max(deadline - io::read_monotonic(), Duration{});
     auto records = consumer_.poll(kafka::Milliseconds(left.ms()));
+    if (!records && records.error().code == api::wire_code(api::ErrorCode::sasl_authentication_failed) &&
+        io::read_monotonic() < stale_refusals_end_) {
+      HW_TRY(checked(consumer_.resume(pause_all())));
+      continue;
+    }
     if (!records) return refuse(records.error());
     if (!records->empty() || left.ms() == 0 || is_closing_ || exchange.is_closed()) return std::move(*records);
   }
@@ -122,12 +131,15 @@ Outcome<ConsumerInstance::Fetched> ConsumerInstance::fetch(const Fetch& wanted, 
     return refuse(Code::illegal_state, "Illegal state: The consumer has no subscription and no assignment.");
   if (std::exchange(registry_, wanted.registry) != wanted.registry)
     deserializer_.emplace(registry_, serde::DeserializerOptions{.format = format_of(embedding_)});
+  if (is_renewed_.exchange(false)) stale_refusals_end_ = io::read_monotonic() + stale_refusal_time;
+  const bool was_paused = !consumer_.paused().empty();
   prefetched_ = exchange.request().reservation();
   const auto poll_and_encode = [&]() -> Outcome<Fetched> {
-    HW_TRY(reserved(prefetched_.resize(expected_prefetch_bytes())));
-    if (const kafka::Partitions paused = consumer_.paused(); !paused.empty()) HW_TRY(checked(consumer_.resume(paused)));
+    HW_TRY(reserved(prefetched_.resize(expected_fetch_bytes())));
+    if (was_paused) HW_TRY(checked(consumer_.resume(consumer_.paused())));
+    const Duration timeout = was_paused ? std::max(wanted.timeout, resumed_timeout_min) : wanted.timeout;
     // Only one poll may return records: the next one would allow them to be committed.
-    HW_ASSIGN(const kafka::Records records, wait_for_records(wanted.timeout, exchange));
+    HW_ASSIGN(const kafka::Records records, wait_for_records(timeout, exchange));
     return encode(records, wanted.max_bytes, exchange);
   };
   Outcome<Fetched> fetched = poll_and_encode();
@@ -163,7 +175,7 @@ Outcome<ConsumerInstance::Fetched> ConsumerInstance::encode(const kafka::Records
   return fetched;
 }
 
-std::size_t ConsumerInstance::expected_prefetch_bytes() const {
+std::size_t ConsumerInstance::expected_fetch_bytes() const {
   std::size_t records = 0;
   for (const kafka::Partition& partition : consumer_.assignment()) {
     const std::optional<std::int64_t> lag = consumer_.lag(partition);
@@ -173,16 +185,24 @@ std::size_t ConsumerInstance::expected_prefetch_bytes() const {
   return std::min(std::min(records, prefetch_bytes_max_) * record_bytes_, prefetch_bytes_max_);
 }
 
-// An idle consumer must not hold memory that requests need.
+void ConsumerInstance::reserve_prefetch(const http::Request& request) {
+  const std::lock_guard lock(mutex_);
+  if (prefetched_.bytes() > 0) return;
+  prefetched_ = request.reservation();
+  keep_or_drop_prefetched(request);
+}
+
+// Idle consumers must not hold the memory that requests need.
 void ConsumerInstance::keep_or_drop_prefetched(const http::Request& request) {
-  if (request.usage->has_headroom() && prefetched_.resize(expected_prefetch_bytes())) return;
-  // These fail only for a partition that was lost or has no position, and so has no fetched records.
-  const kafka::Partitions assigned = consumer_.assignment();
-  static_cast<void>(consumer_.pause(assigned));
-  for (const kafka::Partition& partition : assigned)
-    if (consumer_.lag(partition).value_or(0) > 0)
-      if (const auto position = consumer_.position(partition)) static_cast<void>(consumer_.seek(partition, *position));
-  prefetched_ = {};
+  prefetched_.force(0);
+  if (request.usage->has_headroom() && prefetched_.resize(prefetch_bytes_max_)) return;
+  pause_all();
+}
+
+kafka::Partitions ConsumerInstance::pause_all() {
+  kafka::Partitions assigned = consumer_.assignment();
+  static_cast<void>(consumer_.pause(assigned));  // only a poll, which needs the lock, takes partitions away
+  return assigned;
 }
 
 void ConsumerInstance::rewind(std::span<const kafka::Received> unsent) {

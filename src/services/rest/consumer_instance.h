@@ -40,10 +40,14 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
   Outcome<void> subscribe(const std::vector<std::string>& topics);
   Outcome<void> subscribe_pattern(const std::string& pattern);
   Outcome<void> assign(const kafka::Partitions& partitions);
+  // The consumer has new credentials, so its errors about the old ones no longer count.
+  void note_renewal() { is_renewed_ = true; }
   Outcome<void> unsubscribe();
   std::vector<std::string> subscription();
   kafka::Partitions assignment() const { return consumer_.assignment(); }
 
+  // Call it after a change of the assignment: from then on, the consumer fetches ahead if there is memory for that.
+  void reserve_prefetch(const http::Request& request);
   // Returns as soon as there are records. With little memory it returns fewer, or fails with 413, 429 or 503.
   Outcome<Fetched> fetch(const Fetch& wanted, http::Exchange& exchange);
   Instant last_fetch_end() const { return last_fetch_end_; }
@@ -62,8 +66,10 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
   Outcome<void> check_mode(Mode next) const;
   Outcome<kafka::Records> wait_for_records(Duration timeout, http::Exchange& exchange);
   Outcome<Fetched> encode(const kafka::Records& records, std::size_t max_bytes, const http::Exchange& exchange);
-  std::size_t expected_prefetch_bytes() const;
+  std::size_t expected_fetch_bytes() const;
   void keep_or_drop_prefetched(const http::Request& request);
+  // Also discards their fetched records and errors.
+  kafka::Partitions pause_all();
   Outcome<void> append_record(const kafka::Received& record, std::string& out, http::Reservation& scratch);
   Outcome<void> append_data(const kafka::Received& record, serde::RecordPart part, std::string& out,
                             http::Reservation& scratch);
@@ -74,10 +80,12 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
   std::size_t prefetch_bytes_max_;
   std::atomic<Instant> last_fetch_end_;
   std::atomic<bool> is_closing_ = false;
+  std::atomic<bool> is_renewed_ = false;  // since the last fetch began
   std::mutex mutex_;
   kafka::Consumer consumer_;
   // Covers what the consumer fetches ahead. Without it, the partitions are paused between requests.
   http::Reservation prefetched_;
+  Instant stale_refusals_end_;    // until then, a refused login is taken to concern the old credentials
   std::size_t record_bytes_ = 0;  // the average of the last poll with records
   std::shared_ptr<serde::Registry> registry_;
   std::optional<serde::Deserializer> deserializer_;  // uses registry_

@@ -21,6 +21,7 @@ namespace highwater::rest {
 namespace {
 
 constexpr std::size_t max_consumer_name_bytes = 255;
+constexpr std::size_t client_buffer_bytes = 4 << 20;  // below this, a consumer sends another fetch request
 constexpr std::size_t max_closing_tasks = 32;
 constexpr Duration login_check_interval = Duration::from_ms(500);  // most checks hit the cache of logins
 
@@ -93,8 +94,7 @@ ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& cli
   config_.emplace("fetch.max.bytes", std::to_string(4 << 20));
   config_.emplace("default.api.timeout.ms", "15000");
   config_.emplace("client.id", "highwater-rest");
-  // One response that is being read, and the next.
-  prefetch_bytes_ = 2 * whole_number<std::size_t>(config_["fetch.max.bytes"]).value_or(0);
+  prefetch_bytes_ = client_buffer_bytes + whole_number<std::size_t>(config_["fetch.max.bytes"]).value_or(0);
   kafka::Config sample = config_;
   sample["group.id"] = "sample";
   if (const auto valid = kafka::Consumer::open(sample, context.runtime()); !valid)
@@ -186,6 +186,7 @@ Outcome<ConsumerPtr> ConsumerInstances::find(const http::Request& request) {
   if (entry.login)
     if (const auto replaced = entry.login->replace(login_settings(*user)); !replaced)
       return refuse(Code::kafka_error, replaced.error().text);
+  entry.consumer->note_renewal();
   entry.user_id = user->id();
   entry.password_authorization = password_authorization(request);
   expiry_.wake();

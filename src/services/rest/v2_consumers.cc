@@ -171,7 +171,9 @@ Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consu
   if (!consumer) return refuse(consumer.error());
   const auto body = parse_body(request);
   if (!body) return refuse(body.error());
-  return route.handle(**consumer, *body);
+  Outcome<Json> reply = route.handle(**consumer, *body);
+  if (reply && route.handle == post_assignments) (*consumer)->reserve_prefetch(request);
+  return reply;
 }
 
 Outcome<Json> create_instance(const Routes& routes, ConsumerInstances& consumers, const http::Request& request) {

@@ -97,7 +97,8 @@ Result<void> State::apply_schema(const VersionKey& key, const Json& value, std::
   const auto id = int32_of(value["id"]);
   if (!id) return failure("its value has no id");
   Context& context = contexts_[std::string(context_of(key.subject))];
-  auto content = Schema::read(value);
+  auto content =
+      value["schema"].is_null() ? refuse(Code::invalid_schema, "its value has no schema") : Schema::read(value);
   // Records may carry the id even if the rest is malformed. But a stray record must not use up the ids.
   if (content || *id <= INT32_MAX / 2) context.max_id = std::max(context.max_id, *id);
   if (!content) return failure(content.error().message);
