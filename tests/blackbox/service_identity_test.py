@@ -107,8 +107,7 @@ class Identity(unittest.TestCase):
         first = token("ann", 4)
         path = self.open_consumer(first, "a.expired", "a.expired")
         self.assertEqual(self.read(first, path), [1])
-        refused = self.platform.broker.output.count("Failed authentication")
-        eventually("the consumer's failed logins", lambda: self.platform.broker.output.count("Failed authentication") > refused + 3)
+        eventually("the token's end", lambda: self.rest.as_user(first).get("/topics").status == 401)
         self.produce("a.expired", 2)
         self.assertEqual(self.read(token("ann"), path), [2])
 
