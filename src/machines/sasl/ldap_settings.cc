@@ -150,8 +150,8 @@ std::optional<LdapServer> parse_url(std::string_view url) {
   const bool is_ipv6 = host.starts_with('[') && host.ends_with(']');
   if (is_ipv6) host = host.substr(1, host.size() - 2);
   const auto suffix = percent_decoded(parts.size() == 4 ? parts[3] : "");
-  if (host.empty() || host.find_first_of(is_ipv6 ? "@," : "@,:") != std::string_view::npos || port.value_or(0) == 0 ||
-      !suffix)
+  if (host.empty() || host.find_first_of(is_ipv6 ? "@,[]" : "@,[]:") != std::string_view::npos ||
+      port.value_or(0) == 0 || !suffix)
     return std::nullopt;
   return LdapServer{fmt::format("{}//{}", scheme, parts[2]), std::string(host), *port,
                     scheme == "ldaps:" ? LdapServer::Security::tls : LdapServer::Security::none, *suffix};

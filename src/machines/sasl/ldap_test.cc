@@ -28,7 +28,7 @@ TEST_CASE("LDAP URLs give host, port, security and the end of the search base") 
   for (const char* url : {"", "a", "ldap:", "ldap://", "ldap://[", "ldap://[]", "http://a", "ldap://a:0",
                           "ldap://a:65536", "ldap://a:", "ldap://u:p@a", "ldap://a,ldap://b", "ldap://a/%",
                           "ldap://a/%4", "ldap://a/%zz", "ldap://a/o=b??sub"}) {
-    CAPTURE(url);
+    CAPTURE(std::string_view(url));
     CHECK(!parsed({{url_setting, url}}));
   }
 }
