@@ -103,7 +103,7 @@ class RealProvider(LoginTest):
         keys = AS_CONSOLE | {"user.claim": "email", "refresh.ms": 200, "provider.logout": "true"}
         cls.consoles = {"shared": cls.start("shared", cls.urls["shared"], keys, port=ports["shared"])}
         login = {"highwater.login.bootstrap.servers": f"127.0.0.1:{ports['secure']}", "highwater.login.security.protocol": "SASL_PLAINTEXT"}
-        keys = {"parameter.resource": "urn:kafka", "scope": "openid kafka"}
+        keys = {"parameter.resource": "urn:kafka", "scope": "openid kafka", "refresh.ms": 1000}
         cls.consoles["tokens"] = cls.start("tokens", cls.urls["tokens"], keys, login, port=ports["tokens"])
 
     @classmethod
@@ -197,11 +197,15 @@ class RealProvider(LoginTest):
             return response.text
 
         until(PATIENCE, "the ACL", lambda: "orders" in topics())
-        until(PATIENCE, "two refreshes", lambda: topics() and self.provider.output.count("granted refresh_token to joe") >= 2)
+        stream = self.tail(browser, "orders")
+        until(PATIENCE, "more refreshes than a token has seconds", lambda: self.provider.output.count("granted refresh_token to joe") > 7)
+        self.platform.tool("produce", "orders", input="late\n")
+        self.assertTrue(any(b"late" in line for line in stream))
         self.assertNotIn("payroll", topics())
         self.assertEqual(browser.request("POST", f"{self.url}/api/topics", {"name": "mine"}).status, 403)
         self.provider.set_account("joe", None)
-        until(PATIENCE, "the end of the session", lambda: self.session(browser).status == 401)
+        self.wait_for_end(stream)
+        self.assertEqual(self.session(browser).status, 401)
 
 
 class MockHandler(http.server.BaseHTTPRequestHandler):

@@ -87,7 +87,7 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, std::string_vie
   if (allowed && !*allowed) return refuse(403, fmt::format("Reading records needs READ on topic '{}'.", topic->name));
 
   const bool only_committed = call.request.query_flag("committed");
-  kafka::Config config = call.config;
+  kafka::Config config = call.caller.with_newest_token(call.config);
   config["isolation.level"] = only_committed ? "read_committed" : "read_uncommitted";
   config["fetch.max.wait.ms"] = fetch_wait_ms;
   auto reader = TopicReader::open(std::move(config), call.runtime, *topic);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "auth/client/renewable_login.h"
 #include "foundation/base/try.h"
 #include "foundation/crypto/base64.h"
 #include "foundation/crypto/secrets.h"
@@ -37,7 +38,17 @@ http::Response with_header(http::Response response, http::Field field) {
   return response;
 }
 
+Properties login_settings(const Caller& caller) {
+  const kafka::Config config = caller.user->client_config({});
+  return {config.begin(), config.end()};
+}
+
 }  // namespace
+
+kafka::Config Caller::with_newest_token(kafka::Config config) const {
+  if (login) config["sasl.jaas.config"] = login->jaas_config();
+  return config;
+}
 
 Sessions::Sessions(services::Context& context)
     : context_(context),
@@ -61,8 +72,13 @@ Result<Caller, http::Response> Sessions::identify(const http::Request& request) 
   if (!context_.requires_login()) return identify_by_header(request, "");
   auto session = find(request);
   if (!session) return identify_by_header(request, std::string(request.header("Authorization").value_or("")));
-  if (session->grant) return identify_by_grant(request, *session->grant);
-  return identify_by_header(request, std::move(session->authorization));
+  if (!session->grant) return identify_by_header(request, std::move(session->authorization));
+  HW_ASSIGN(Caller caller, identify_by_grant(request, *session->grant));
+  caller.login = std::move(session->login);
+  if (caller.login)
+    if (const auto replaced = caller.login->replace(login_settings(caller)); !replaced)
+      return refuse(503, replaced.error().text);
+  return caller;
 }
 
 Result<Caller, http::Response> Sessions::identify_by_header(const http::Request& request, std::string authorization) {
@@ -159,7 +175,10 @@ http::Response Sessions::finish_oidc(const http::Request& request) {
     if (!grant) return oidc_failed(request, grant.error());
     const auto caller = identify_by_grant(request, **grant);
     if (!caller) return login_page(caller.error().status == 401 ? "cluster" : "busy");
-    const auto cookie = add(request, {caller->user->principal(), "", *grant});
+    const auto login =
+        caller->user->acts_as_service() ? nullptr : auth::RenewableLogin::create(login_settings(*caller));
+    if (!login) return oidc_failed(request, {OidcError::Kind::refused, login.error().text});
+    const auto cookie = add(request, {caller->user->principal(), "", *grant, *login});
     context_.audit(request, {"LOGIN", "OpenID Connect", cookie ? AuditOutcome::done : AuditOutcome::failed});
     if (!cookie) return login_page("busy");
     return with_header(redirect_to(oidc_->settings().external_url + pending->return_path), *cookie);

@@ -11,6 +11,10 @@
 
 #include "services/frame/service.h"
 
+namespace highwater::auth {
+class RenewableLogin;
+}
+
 namespace highwater::console {
 
 class OidcGrant;
@@ -20,6 +24,10 @@ struct OidcError;
 struct Caller {
   services::UserPtr user;
   std::string authorization;  // empty without login, and for a user who has no credentials for other services
+  std::shared_ptr<auth::RenewableLogin> login;  // follows the tokens of an OpenID session; otherwise null
+
+  // For a client that may outlive the current token, while Sessions::watch() runs. `config` has the user's credentials.
+  kafka::Config with_newest_token(kafka::Config config) const;
 };
 
 class Sessions {
@@ -41,6 +49,7 @@ class Sessions {
     std::string principal;
     std::string authorization;         // either this
     std::shared_ptr<OidcGrant> grant;  // or this
+    std::shared_ptr<auth::RenewableLogin> login;
     Instant expiry;
   };
 

@@ -1,5 +1,5 @@
 // node provider.mjs PORT CLIENTS.json ACCOUNTS.json: oidc-provider on loopback, with its built-in login and consent
-// pages. The accounts are read for every request. The resource urn:kafka has JWT access tokens that last 4 seconds.
+// pages. The accounts are read for every request. The resource urn:kafka has JWT access tokens that last 6 seconds.
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import Provider from "oidc-provider";
@@ -23,7 +23,7 @@ const provider = new Provider(`http://127.0.0.1:${port}`, {
   features: {
     revocation: { enabled: true },
     resourceIndicators: {
-      getResourceServerInfo: () => ({ audience: "kafka", scope: "kafka", accessTokenFormat: "jwt", accessTokenTTL: 4 }),
+      getResourceServerInfo: () => ({ audience: "kafka", scope: "kafka", accessTokenFormat: "jwt", accessTokenTTL: 6 }),
     },
   },
 });

@@ -35,7 +35,7 @@ TEST_CASE("a discovery document must be the issuer's and name protected endpoint
        {R"({"issuer":"https://id/"})", R"({"jwks_uri":null})", R"({"token_endpoint":"http://id/t"})",
         R"({"token_endpoint":"http://localhost/t"})", R"({"end_session_endpoint":"javascript:a"})",
         R"({"authorization_endpoint":"https://id/\r\na: b"})", R"({"jwks_uri":7})"}) {
-    CAPTURE(changes);
+    CAPTURE(std::string_view(changes));
     CHECK(!parse(changes));
   }
 }
@@ -64,7 +64,7 @@ TEST_CASE("an ID token must be for this client and this login") {
        {R"({"iss":"https://id2"})", R"({"iss":null})", R"({"aud":"a"})", R"({"aud":null})",
         R"({"aud":["a","console"]})", R"({"azp":"a"})", R"({"exp":900})", R"({"exp":null})", R"({"nbf":1090})",
         R"({"iat":null})", R"({"nonce":"m"})", R"({"nonce":null})", R"({"sub":7})"}) {
-    CAPTURE(changes);
+    CAPTURE(std::string_view(changes));
     CHECK(!check_id_token(id_token(changes), login, now));
   }
   const std::string token = id_token("{}");
