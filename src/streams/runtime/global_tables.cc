@@ -22,7 +22,7 @@ class GlobalUpdater final : public Job, public TaskHost {
     if (!consumer_) HW_TRY(open());
     HW_ASSIGN(const bool has_records, poll());
     if (memory_.must_shrink() || save_timer_.is_due(monotonic_ms())) HW_TRY(save());
-    runner_.set_obstacle(has_records ? std::nullopt : consumer_->trouble());
+    runner_.set_obstacle(consumer_->trouble());
     if (has_records) return kafka::Task::at_once;
     const std::optional<std::int64_t> due = save_timer_.due();
     return due ? Milliseconds(std::clamp<std::int64_t>(*due - monotonic_ms(), 0, INT32_MAX)) : kafka::Task::until_woken;

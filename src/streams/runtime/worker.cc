@@ -249,12 +249,9 @@ void Worker::run_timers() {
 }
 
 void Worker::update_health() {
-  // Asking costs a call to the event loop, so a busy worker does not.
-  if (obstacle_ || delay_ != kafka::Task::at_once) {
-    std::optional<Error> trouble = consumer_->trouble();
-    if (!trouble) trouble = restorer_.trouble();
-    if (trouble || obstacle_) runner_.set_obstacle(obstacle_ = std::move(trouble));
-  }
+  std::optional<Error> trouble = consumer_->trouble();
+  if (!trouble) trouble = restorer_.trouble();
+  if (trouble || obstacle_) runner_.set_obstacle(obstacle_ = std::move(trouble));
   const auto is_done = [](const auto& entry) { return entry.second.second->committed >= entry.second.second->end; };
   if (state_ == State::running && (is_paused_ || std::ranges::all_of(active_inputs_, is_done))) runner_.on_success();
 }
