@@ -33,8 +33,6 @@ Result<std::unique_ptr<Loop>> Loop::attach(client::ClusterOptions cluster, const
   return loop;
 }
 
-Result<std::unique_ptr<Loop>> Loop::start() { return attach({}, nullptr); }
-
 Loop::~Loop() {
   if (thread_ == nullptr) return;
   call([this] {

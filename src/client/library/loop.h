@@ -28,8 +28,6 @@ class Loop {
   // Without a runtime, it starts a thread. With one, the cluster shares metadata and connections with the clients of
   // the same ClusterOptions::identity.
   static Result<std::unique_ptr<Loop>> attach(client::ClusterOptions cluster, const Runtime* runtime);
-  // A thread without a cluster.
-  static Result<std::unique_ptr<Loop>> start();
   ~Loop();
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
