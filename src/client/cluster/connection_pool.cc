@@ -94,7 +94,8 @@ io::Task<void> ConnectionPool::dial(Peer& peer, link::ChannelOptions options) {
 
 io::Task<void> ConnectionPool::close_spares() {
   do {
-    co_await reactor_->sleep_until(reactor_->now() + Duration{spare_idle_max.nanoseconds / 4});
+    const Instant next_check = reactor_->now() + Duration{spare_idle_max.nanoseconds / 4};
+    co_await reactor_->sleep_until(next_check);
     for (auto& [place, peer] : peers_) {
       std::erase_if(peer.connections, [](const Connection& each) { return !each.channel->usable(); });
       if (peer.connections.empty()) continue;

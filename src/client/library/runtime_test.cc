@@ -43,7 +43,7 @@ Task run_once(const Runtime& runtime, Work work) {
 
 template <class Condition>
 void wait_until(Condition condition) {
-  while (!condition()) std::this_thread::sleep_for(Milliseconds(1));
+  while (!condition()) std::this_thread::yield();
 }
 
 bool has_runtime_threads() {

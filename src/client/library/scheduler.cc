@@ -80,10 +80,10 @@ std::optional<Scheduler::Assignment> Scheduler::next_assignment(Instant now) {
   return assignment;
 }
 
-void Scheduler::set_blocked(ThreadId id, bool is_blocked) {
+void Scheduler::set_phase(ThreadId id, Phase phase) {
   Thread& thread = threads_.at(id);
   if (thread.is_active()) --active_;
-  thread.is_blocked = is_blocked;
+  thread.phase = phase;
   thread.cpu_time.reset();
   if (thread.is_active()) ++active_;
 }

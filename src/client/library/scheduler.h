@@ -38,6 +38,7 @@ class Scheduler {
   static constexpr Duration stall_interval = Duration::from_ms(50);
   static constexpr Duration active_max = Duration::from_seconds(1);
 
+  enum class Phase : std::uint8_t { running, blocked };  // of a step
   struct Limits {
     std::size_t active_threads = 1;
     std::size_t max_threads = 1;
@@ -58,7 +59,7 @@ class Scheduler {
   std::optional<Assignment> next_assignment(Instant now);
   // The new thread of an assignment could not be started. Its task keeps its turn.
   void start_failed(ThreadId id, Instant now);
-  void set_blocked(ThreadId id, bool is_blocked);
+  void set_phase(ThreadId id, Phase phase);
   // The task runs again at `again`, or sooner if it is or was woken.
   void finish(ThreadId id, Instant again, Instant now);
 
@@ -90,11 +91,11 @@ class Scheduler {
   struct Thread {
     TaskId task = 0;     // 0: idle
     Instant since = {};  // the start of the step, or of being idle
-    bool is_blocked = false;
+    Phase phase = Phase::running;
     bool is_stalled = false;
     std::optional<Duration> cpu_time = {};  // at the last search for stalled steps, if this step was active then
 
-    bool is_active() const { return task != 0 && !is_blocked && !is_stalled; }
+    bool is_active() const { return task != 0 && phase == Phase::running && !is_stalled; }
   };
 
   void enqueue(TaskId id, Task& task, Instant now);

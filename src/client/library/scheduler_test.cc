@@ -108,12 +108,12 @@ class Simulation {
     owed.erase(task);
     ++started[task];
     ends_.emplace(now + step.takes, thread);
-    if (step.kind == Step::Kind::blocks) scheduler.set_blocked(thread, true);
+    if (step.kind == Step::Kind::blocks) scheduler.set_phase(thread, Scheduler::Phase::blocked);
   }
   void finish(ThreadId thread) {
     const Running ended = running_.extract(thread).mapped();
     busy_.erase(ended.task);
-    if (ended.step.kind == Step::Kind::blocks) scheduler.set_blocked(thread, false);
+    if (ended.step.kind == Step::Kind::blocks) scheduler.set_phase(thread, Scheduler::Phase::running);
     const Instant again = ended.step.again ? now + *ended.step.again : Instant::never();
     if (ended.step.again && steps.contains(ended.task)) owed.try_emplace(ended.task, again);
     scheduler.finish(thread, again, now);

@@ -2,22 +2,15 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <utility>
 
 #include "foundation/base/check.h"
 #include "io/linux/clock.h"
 #include "io/linux/start_thread.h"
+#include "io/linux/thread_cpu_time.h"
 
 namespace highwater::kafka {
 namespace {
-
-Duration cpu_time_of(pthread_t thread) {
-  clockid_t clock{};
-  timespec used{};
-  if (pthread_getcpuclockid(thread, &clock) == 0) clock_gettime(clock, &used);
-  return Duration::from_seconds(used.tv_sec) + Duration{used.tv_nsec};
-}
 
 Instant next_step_at(Instant now, Milliseconds delay) {
   constexpr Milliseconds longest = std::chrono::hours(24 * 365 * 100);  // nanoseconds must not overflow
@@ -179,20 +172,20 @@ void TaskPool::run_step(Worker& worker, TaskId id, Lock& lock) {
   dispatch(now);
 }
 
-void TaskPool::set_blocked(const Worker& worker, bool is_blocked) {
+void TaskPool::set_phase(const Worker& worker, Scheduler::Phase phase) {
   const Lock lock(mutex_);
-  scheduler_.set_blocked(worker.id, is_blocked);
+  scheduler_.set_phase(worker.id, phase);
   dispatch(io::read_monotonic());
 }
 
 void TaskPool::enter_blocking() {
   Worker* const worker = current_worker();
-  if (worker != nullptr && worker->blocking_scopes++ == 0) worker->pool->set_blocked(*worker, true);
+  if (worker != nullptr && worker->blocking_scopes++ == 0) worker->pool->set_phase(*worker, Scheduler::Phase::blocked);
 }
 
 void TaskPool::leave_blocking() {
   Worker* const worker = current_worker();
-  if (worker != nullptr && --worker->blocking_scopes == 0) worker->pool->set_blocked(*worker, false);
+  if (worker != nullptr && --worker->blocking_scopes == 0) worker->pool->set_phase(*worker, Scheduler::Phase::running);
 }
 
 // -- Deadlines
@@ -206,7 +199,8 @@ void* TaskPool::enter_timer(void* pool) {
 void TaskPool::run_timer() {
   for (Lock lock(mutex_); !is_shut_down_;) {
     const Instant now = io::read_monotonic();
-    scheduler_.find_stalled(now, [this](Scheduler::ThreadId id) { return cpu_time_of(workers_.at(id).thread); });
+    scheduler_.find_stalled(now,
+                            [this](Scheduler::ThreadId id) { return io::thread_cpu_time(workers_.at(id).thread); });
     dispatch(now);
     if (const auto retired = scheduler_.next_retired(now)) {
       end_worker(*retired, lock);

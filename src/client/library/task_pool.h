@@ -60,7 +60,7 @@ class TaskPool {
   void run_worker(Worker& worker);
   void run_step(Worker& worker, TaskId id, Lock& lock);
   void run_timer();
-  void set_blocked(const Worker& worker, bool is_blocked);
+  void set_phase(const Worker& worker, Scheduler::Phase phase);
   void dispatch(Instant now);
   bool start_worker(Scheduler::ThreadId id);
   void end_worker(Scheduler::ThreadId id, Lock& lock);
