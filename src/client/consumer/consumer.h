@@ -40,6 +40,8 @@ struct ConsumerOptions {
   std::size_t poll_records_max = 500;
   // How often to look for added partitions, if more often than the metadata expires.
   std::optional<Duration> topic_check_interval = {};
+  // Added to the heartbeat interval while the application has been idle since the last heartbeat: see set_idle().
+  Duration idle_heartbeat_delay = {};
   bool exclude_internal_topics = true;  // from patterns
   // False forbids topic creation for all users of the cluster object, as does a subscription by pattern.
   bool allow_auto_create = true;

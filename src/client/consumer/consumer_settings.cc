@@ -113,6 +113,11 @@ std::vector<std::string> read_consumer(SettingReader& reader, ConsumerOptions& c
   std::vector<std::string> warnings;
   if (!reader.text("group.id", "").empty()) {
     consumer.group = read_group(reader, custom, warnings);
+    // Heartbeats are most of an idle consumer's work. The session still outlasts several lost ones.
+    const GroupOptions& group = *consumer.group;
+    if (group.protocol == GroupOptions::Protocol::classic && !reader.has("heartbeat.interval.ms") &&
+        group.session_timeout >= group.heartbeat_interval * 10)
+      consumer.idle_heartbeat_delay = group.heartbeat_interval;
   } else if (consumer.auto_commit && reader.has("enable.auto.commit")) {
     warnings.emplace_back("The setting enable.auto.commit has no effect without group.id");
   }

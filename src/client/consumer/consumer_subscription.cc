@@ -70,13 +70,17 @@ void Consumer::request_rebalance() {
 
 io::Task<void> Consumer::membership_loop() {
   while (member_->options().topics.empty()) co_await changed_.wait();
-  for (;;) {
-    while (now() < member_->next_step()) co_await changed_.wait(member_->next_step());
+  for (Duration delay;;) {
+    while (now() < member_->next_step() + delay) co_await changed_.wait(member_->next_step() + delay);
+    const bool was_idle = is_idle_ && polls_ == polls_seen_;
     last_identity_ = identity();
     if (!is_polled_in_time()) co_await leave_until_polled();
     is_stepping_ = true;
     GroupChange change = co_await member_->step();
     is_stepping_ = false;
+    const bool is_stable = change.added.empty() && change.revoked.empty() && change.lost.empty() &&
+                           !change.must_rejoin && !change.error && member_->next_step() > now();
+    delay = was_idle && is_stable ? options_.idle_heartbeat_delay : Duration{};
     queue_rebalance(ConsumerEvent::Kind::lost, std::move(change.lost));
     queue_rebalance(ConsumerEvent::Kind::revoked, change.revoked);
     queue_rebalance(ConsumerEvent::Kind::assigned, std::move(change.added));

@@ -213,6 +213,7 @@ struct ChangingBroker {
       return messages::SyncGroupResponse{.assignment = request.assignments.at(0).assignment};
     });
     server.on<messages::HeartbeatRequest>([this](const auto&) {
+      ++heartbeats;
       return messages::HeartbeatResponse{
           .error_code = code_number(is_rebalancing ? api::ErrorCode::rebalance_in_progress : api::ErrorCode::none)};
     });
@@ -233,7 +234,7 @@ struct ChangingBroker {
   bool is_rebalancing = false;
   // Observations.
   Uuid reported_id;
-  std::int32_t requests = 0, joins = 0, leaves = 0, longest_wait_ms = 0;
+  std::int32_t requests = 0, joins = 0, heartbeats = 0, leaves = 0, longest_wait_ms = 0;
   ScriptedCluster server;
 };
 
@@ -555,8 +556,10 @@ TEST_CASE("a member stays in its group while it waits to be called, and leaves i
     if (++calls == 1) test.consumer->set_idle(false);
   });
   test.consumer->set_idle(true);
+  test.broker.heartbeats = 0;
   test.broker.server.run_for(Duration::from_seconds(100));
   CHECK(calls == 0);
+  CHECK((test.broker.heartbeats >= 16 && test.broker.heartbeats <= 19));  // every 6 s
   CHECK(test.broker.leaves == 0);
   ++test.broker.find(0)->end;
   test.broker.server.run_for(Duration::from_seconds(40));
