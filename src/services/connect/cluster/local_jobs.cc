@@ -137,10 +137,10 @@ void LocalJobs::stop(std::vector<JobPtr> jobs) {
 
 void LocalJobs::join_abandoned() { abandoned_.clear(); }
 
-JobStatus LocalJobs::status_of(const Job& job, bool takes) const {
+JobStatus LocalJobs::status_of(const Job& job) const {
   JobStatus status{.state = JobState::running};
   if (job.runner) {
-    status = takes ? job.runner->take_status() : job.runner->status();
+    status = job.runner->status();
   } else if (job.target == TargetState::stopped) {
     status.state = JobState::stopped;
   } else if (!job.failure.empty()) {
@@ -184,7 +184,8 @@ bool LocalJobs::publish_status(const JobId& id, Job& job, const ClusterView& vie
   const std::int64_t now = monotonic_ms();
   if (job.published && job.published->state == status_of(job).state && now - job.published_ms < status_repeat_ms)
     return false;
-  JobStatus status = status_of(job, true);
+  if (job.runner) job.runner->watch_status();
+  JobStatus status = status_of(job);
   const bool is_news = !job.published || job.published->state != status.state;
   status.generation = is_news ? view.generation : job.published->generation;
   if (!is_news && environment_.statuses.find(id) == status) return true;

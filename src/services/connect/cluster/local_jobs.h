@@ -50,7 +50,7 @@ class LocalJobs {
   bool may_start(const JobId& id, const ConnectorState& state, const ConnectorConfig& config) const;
   JobPtr start(const JobId& id, const ConnectorState& state, const std::shared_ptr<const ConnectorConfig>& config);
   void stop(std::vector<JobPtr> jobs);
-  JobStatus status_of(const Job& job, bool takes = false) const;
+  JobStatus status_of(const Job& job) const;
   bool publish_status(const JobId& id, Job& job, const ClusterView& view);
   bool correct_status(const JobId& id, const Jobs& configured, const ClusterView& view);
   void check_later(const JobId& id);

@@ -162,7 +162,9 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   if (out_.is_restricted) remove_credentials(registry);
   const bool has_workers_url = url.empty() || url == trimmed_value(registry, "schema.registry.url");
   if (type->uses_registry && has_workers_url) given.merge(registry);
-  if (type->uses_registry) inherit_sasl_login(given, prefix, is_inherited || has_workers_url);
+  // The worker's password goes only to a registry that the worker's file names.
+  if (type->uses_registry)
+    inherit_sasl_login(given, prefix, is_inherited || has_workers_url ? worker_login() : kafka::Config());
   Config config(type->keys, given, prefix);
   const auto next_error = out_.errors.lower_bound(prefix);
   if (config.errors().empty() && (next_error == out_.errors.end() || !next_error->first.starts_with(prefix)))
@@ -171,8 +173,13 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   return {type, std::move(config)};
 }
 
-// The worker's password goes only to a registry that the worker's file names.
-void ConfigReader::inherit_sasl_login(Properties& converter, const std::string& prefix, bool is_workers_registry) {
+kafka::Config ConfigReader::worker_login() const {
+  if (out_.is_restricted) return {};
+  return out_.type != nullptr && !out_.type->is_sink() ? worker_.producer : worker_.consumer;
+}
+
+// `login` applies unless the connector has its own.
+void ConfigReader::inherit_sasl_login(Properties& converter, const std::string& prefix, kafka::Config login) {
   const std::string jaas_key = "sasl.jaas.config";
   const std::string source_key = "basic.auth.credentials.source";
   const std::string long_source_key = "schema.registry." + source_key;
@@ -181,8 +188,6 @@ void ConfigReader::inherit_sasl_login(Properties& converter, const std::string& 
   if (source != "SASL_INHERIT") return;
   const bool is_source = out_.type != nullptr && !out_.type->is_sink();
   const std::string override_key = (is_source ? "producer.override." : "consumer.override.") + jaas_key;
-  kafka::Config login = is_source ? worker_.producer : worker_.consumer;
-  if (!is_workers_registry || out_.is_restricted) login.clear();
   if (rest_.contains(override_key)) login[jaas_key] = rest_.at(override_key);
   if (converter.contains(jaas_key)) login[jaas_key] = converter.at(jaas_key);
   const std::string user_info = services::user_info_from_sasl(login);

@@ -32,7 +32,8 @@ class ConfigReader {
   kafka::Config read_overrides(const std::string& client, kafka::Config base);
 
  private:
-  void inherit_sasl_login(Properties& converter, const std::string& prefix, bool is_workers_registry);
+  void inherit_sasl_login(Properties& converter, const std::string& prefix, kafka::Config login);
+  kafka::Config worker_login() const;
   void warn_about_unused(std::span<const ConfigKey> keys, const Properties& given, const std::string& prefix);
   std::vector<std::string> aliases(const std::string& key);
   template <class Class>

@@ -110,21 +110,20 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
       use.orders_keys ? "be ignored in favour of" : "collide with"));
 }
 
-bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id,
-                                bool has_records) const {
+bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const {
   const auto found = entries_.find(partition);
   return found != entries_.end() && found->second.position.topic_id == topic_id &&
-         (found->second.is_used || !has_records);
+         (found->second.is_used || reading == Reading::idle);
 }
 
 TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& consumer,
                                                               const kafka::Partition& partition,
-                                                              const kafka::Position& position, bool has_records) {
+                                                              const kafka::Position& position, Reading reading) {
   HW_TRY(load());
-  if (is_verified(partition, position.topic_id, has_records)) return std::nullopt;
+  if (is_verified(partition, position.topic_id, reading)) return std::nullopt;
   const History history = history_of(partition, position.topic_id);
   HW_TRY(check_offset_use(partition, history));
-  Entry entry{.position = position, .is_used = has_records || position.offset > 0};
+  Entry entry{.position = position, .is_used = reading == Reading::records || position.offset > 0};
   const auto own = entries_.find(partition);
   if (history.change == Change::recreated && own != entries_.end()) {
     warn_(fmt::format("Topic {} was recreated; reading the new one from its start", partition.topic));

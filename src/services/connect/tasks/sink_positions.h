@@ -17,6 +17,7 @@ namespace highwater::connect {
 
 class SinkPositions {
  public:
+  enum class Reading : std::uint8_t { idle, records };
   using Warn = std::function<void(std::string_view)>;
   SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn);
 
@@ -26,11 +27,11 @@ class SinkPositions {
   TaskResult<> handle(kafka::Consumer& consumer, const kafka::TopicEvent& event);
 
   // Whether verify() has nothing to do.
-  bool is_verified(const kafka::Partition& partition, const std::string& topic_id, bool has_records) const;
+  bool is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const;
   // Call it before the first records from `position` are delivered, and when the position of an idle partition is
   // known. Returns another offset if the partition must continue there instead, which the group has then committed.
   TaskResult<std::optional<std::int64_t>> verify(kafka::Consumer& consumer, const kafka::Partition& partition,
-                                                 const kafka::Position& position, bool has_records);
+                                                 const kafka::Position& position, Reading reading);
   // Of verified partitions, after the group has committed them.
   TaskResult<> store(const kafka::Offsets& offsets);
 

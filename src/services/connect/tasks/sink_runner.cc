@@ -41,6 +41,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
  private:
+  using Reading = SinkPositions::Reading;
+
   struct Progress {
     std::string topic_id;
     std::int64_t safe = 0;  // where a new task must resume
@@ -77,10 +79,10 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return assigned_.empty() ? TaskResult<>() : blocking([this] { return task_->open(assigned_); });
   }
 
-  TaskResult<> release(bool after_error) override {
+  TaskResult<> release() override {
     TaskResult<> result;
-    if (task_ && !after_error) result = commit();
-    if (task_ && !after_error && result) blocking([this] { task_->close(assigned_); });
+    if (task_ && !is_broken()) result = commit();
+    if (task_ && !is_broken() && result) blocking([this] { task_->close(assigned_); });
     drop_task();
     return result;
   }
@@ -121,6 +123,10 @@ class SinkRunner final : public TaskRunner, public SinkContext {
                                                                {"isolation.level", "read_committed"},
                                                                {"fetch.max.bytes", "4194304"},
                                                                {"default.api.timeout.ms", "10000"}});
+    // Heartbeats are most of an idle sink's work. A short interval only speeds up rebalances with other members.
+    if (spec_.count == 1 && !config().consumer.contains("group.id") && !settings.contains("session.timeout.ms") &&
+        !settings.contains("group.protocol"))
+      settings.emplace("heartbeat.interval.ms", "10000");
     settings["group.id"] = config().group();
     settings["enable.auto.commit"] = "false";
     auto consumer = kafka::Consumer::open(settings, environment_.runtime);
@@ -310,7 +316,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     if (starts.empty()) return verify_idle_partitions();
     bool is_usable = true;
     for (const auto& [partition, start] : starts) {
-      HW_ASSIGN(const bool stays, verify(partition, start, true));
+      HW_ASSIGN(const bool stays, verify(partition, start, Reading::records));
       is_usable = is_usable && stays;
       track_topic(partition.topic);
     }
@@ -326,10 +332,10 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
   // Returns false if the partition was moved.
-  TaskResult<bool> verify(const kafka::Partition& partition, const kafka::Position& position, bool has_records) {
-    if (!positions_.is_verified(partition, position.topic_id, has_records)) {
+  TaskResult<bool> verify(const kafka::Partition& partition, const kafka::Position& position, Reading reading) {
+    if (!positions_.is_verified(partition, position.topic_id, reading)) {
       HW_ASSIGN(const auto moved,
-                blocking([&] { return positions_.verify(*consumer_, partition, position, has_records); }));
+                blocking([&] { return positions_.verify(*consumer_, partition, position, reading); }));
       if (moved) {
         seek(partition, {position.topic_id, *moved});
         return false;
@@ -345,7 +351,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
       if (!consumer_->lag(partition)) continue;  // position() could wait
       const auto offset = consumer_->position(partition);
       if (!offset) continue;
-      HW_ASSIGN(const bool stays, verify(partition, {consumer_->topic_id(partition), *offset}, false));
+      HW_ASSIGN(const bool stays, verify(partition, {consumer_->topic_id(partition), *offset}, Reading::idle));
       if (!stays) return false;
     }
     return true;
@@ -441,7 +447,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
       if (found == progress_.end() || entry.second > found->second.next) return true;
       found->second.safe = entry.second;
       return entry.second == found->second.committed ||
-             !positions_.is_verified(entry.first, found->second.topic_id, false);
+             !positions_.is_verified(entry.first, found->second.topic_id, Reading::idle);
     });
     if (!offsets.empty() && !is_cancelled()) HW_TRY(commit_offsets(offsets));
     const auto is_buffered = [](const auto& entry) { return entry.second.safe < entry.second.next; };

@@ -76,10 +76,10 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     return store_->log().is_failure_permanent() ? fatal(std::move(text)) : retriable(std::move(text));
   }
 
-  TaskResult<> release(bool after_error) override {
+  TaskResult<> release() override {
     // A batch was sent completely before its offsets became pending, so they are valid even after an error.
-    if (after_error) blocking([this] { task_.reset(); });
-    const bool has_whole_batches = !after_error && !has_batch_ && boundary_ != "connector";
+    if (is_broken()) blocking([this] { task_.reset(); });
+    const bool has_whole_batches = !is_broken() && !has_batch_ && boundary_ != "connector";
     Done done = true;
     if (producer_ && (!is_transactional_ || has_whole_batches)) {
       const std::int64_t deadline_ms = is_stopping() ? never : monotonic_ms() + stall_ms;

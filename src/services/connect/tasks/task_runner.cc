@@ -121,10 +121,9 @@ JobStatus TaskRunner::status() const {
   return status_;
 }
 
-JobStatus TaskRunner::take_status() {
+void TaskRunner::watch_status() {
   const std::lock_guard lock(mutex_);
-  is_status_taken_ = true;
-  return status_;
+  is_status_watched_ = true;
 }
 
 // -- Steps --
@@ -141,7 +140,7 @@ Milliseconds TaskRunner::step() {
   try {
     delay = act();
   } catch (const std::exception& exception) {
-    handle({.text = fmt::format("Internal error: {}", exception.what())}, false);
+    handle({.text = fmt::format("Internal error: {}", exception.what())}, Recovery::replace_task);
   }
   publish_status();
   if (is_finished_) changed_.notify_all();
@@ -157,12 +156,13 @@ Milliseconds TaskRunner::act() {
       supervisor_.on_started();
       waiting_for_.clear();
       kafka_trouble_.clear();
-      if (const auto started = start(); !started) handle(started.error(), false);
+      if (const auto started = start(); !started) handle(started.error(), Recovery::replace_task);
       break;
     case Action::run: {
       const Delay delay = run();
       if (delay) return *delay;
-      handle(delay.error(), delay.error().kind == TaskError::Kind::repeatable);
+      handle(delay.error(),
+             delay.error().kind == TaskError::Kind::repeatable ? Recovery::repeat_call : Recovery::replace_task);
       break;
     }
     case Action::stop:
@@ -183,18 +183,19 @@ Milliseconds TaskRunner::idle(Instant now) {
   const Delay delay = monotonic_ms() < hold_at_ms_ ? time_until(hold_at_ms_) : hold();
   if (delay) return std::min(*delay, time_between(now, supervisor_.deadline(now)));
   hold_at_ms_ = monotonic_ms() + hold_retry_ms;
-  handle(delay.error(), false);
+  handle(delay.error(), Recovery::replace_task);
   return kafka::Task::at_once;
 }
 
 void TaskRunner::stop_job() {
   // First, so that an exception cannot repeat the release.
   supervisor_.on_stopped();
-  const auto released = release(std::exchange(is_broken_, false));
+  const auto released = release();
+  is_broken_ = false;
   if (!released) log_.warn("While the task was stopping: {}", released.error().text);
 }
 
-void TaskRunner::handle(const TaskError& error, bool can_repeat) {
+void TaskRunner::handle(const TaskError& error, Recovery recovery) {
   const supervisor::Now now = read_clocks();
   if (supervisor_.status().state == State::failed) {
     is_broken_ = true;
@@ -202,13 +203,12 @@ void TaskRunner::handle(const TaskError& error, bool can_repeat) {
   }
   supervisor::JobError job_error{redacted(error.text), error.is_retriable(),
                                  Duration::from_ms(error.retry_after.count())};
-  if (can_repeat) {
+  if (recovery == Recovery::repeat_call) {
     supervisor_.on_call_error(now, std::move(job_error));
   } else {
     supervisor_.on_error(now, std::move(job_error));
+    is_broken_ = supervisor_.next(now.instant) == Action::stop;  // unless there is no task
   }
-  // After a repeatable error the connector's task stays usable. There may be none.
-  if (!can_repeat) is_broken_ = supervisor_.next(now.instant) == Action::stop;
   if (is_stopping()) return;
   const supervisor::Status status = supervisor_.status();
   if (status.state == State::failed) {
@@ -226,7 +226,7 @@ TaskResult<> TaskRunner::back_off(std::string_view reason, Milliseconds at_least
   // Then the task is replaced, and waits without a thread. Little is lost by that before its first put().
   const bool is_worth_waiting = is_in_put_ && waited_in_step_ + Duration::from_ms(at_least.count()) < max_wait_in_step;
   if (!is_worth_waiting || target_ != TargetState::started) return std::unexpected(error);
-  handle(error, true);
+  handle(error, Recovery::repeat_call);
   if (supervisor_.status().state == State::failed) return std::unexpected(error);
   publish_status();
   const Instant now = io::read_monotonic();
@@ -292,7 +292,7 @@ void TaskRunner::publish_status() {
     const std::lock_guard lock(mutex_);
     has_ended_ = is_finished_;
     if (is_stopping() || status == status_) return;
-    const bool is_news = std::exchange(is_status_taken_, false) || status.state != status_.state;
+    const bool is_news = std::exchange(is_status_watched_, false) || status.state != status_.state;
     status_ = std::move(status);
     if (!is_news) return;
   }

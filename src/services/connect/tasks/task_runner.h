@@ -30,7 +30,7 @@ struct TaskEnvironment {
   OffsetStore& offsets;
   StatusStore& statuses;
   LogSink& log;
-  std::function<void(const JobId&)> on_status_change;  // see TaskRunner::take_status()
+  std::function<void(const JobId&)> on_status_change;  // see TaskRunner::watch_status()
 };
 
 struct TaskSpec {
@@ -59,8 +59,8 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void join();
   // Without worker, version and generation.
   JobStatus status() const;
-  // The same. on_status_change is called for each change of the state, and for the first other change after this.
-  JobStatus take_status();
+  // on_status_change is called for each change of the state, and for the first other change after this call.
+  void watch_status();
   const TaskCounters& counters() const { return counters_; }
 
   const std::string& connector_name() const override { return spec_.id.connector; }
@@ -84,8 +84,8 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   virtual Delay run() = 0;
   // While paused or backing off, also without a connector's task. Delivers nothing.
   virtual Delay hold() = 0;
-  // Destroys the connector's task, also after a failed start(). After an error it must not be called any more.
-  virtual TaskResult<> release(bool after_error) = 0;
+  // Destroys the connector's task, also after a failed start(). Must not call it if is_broken().
+  virtual TaskResult<> release() = 0;
   // Releases what outlives the connector's task. The last call.
   virtual void finish() = 0;
 
@@ -98,6 +98,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   std::function<void()> waker() const { return steps_.waker(); }
   bool is_stopping() const { return target_ == TargetState::stopped; }
   bool is_paused() const { return target_ == TargetState::paused; }
+  bool is_broken() const { return is_broken_; }
   bool is_recovering() const { return supervisor_.is_recovering(); }
   // Both end the back-off sequence.
   void on_progress();
@@ -122,6 +123,8 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   bool is_in_put_ = false;  // so back_off() may wait
 
  private:
+  enum class Recovery : std::uint8_t { repeat_call, replace_task };
+
   LogLevel threshold() const override { return environment_.log.threshold(); }
   const std::atomic<LogLevel>* level_of(std::string_view logger) override { return environment_.log.level_of(logger); }
   void write(const LogLine& line) override;
@@ -129,7 +132,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   Milliseconds act();
   Milliseconds idle(Instant now);
   void stop_job();
-  void handle(const TaskError& error, bool can_repeat);
+  void handle(const TaskError& error, Recovery recovery);
   void set_obstacle(std::string& current, std::string_view reason);
   std::string redacted(std::string_view text) const;
   void publish_status();
@@ -150,7 +153,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
 
   mutable std::mutex mutex_;  // guards the next three
   JobStatus status_{.state = JobState::running};
-  bool is_status_taken_ = true;
+  bool is_status_watched_ = true;
   bool has_ended_ = false;
   std::condition_variable changed_;  // target_ or has_ended_
   kafka::Task steps_;
