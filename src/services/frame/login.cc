@@ -71,13 +71,12 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
   const std::string method = settings.choice(method_key, {"AUTO", "BASIC", "BEARER", "NONE"});
   if (method == "NONE") return {};
   LoginSettings login{.cluster = read_kafka_config(settings, own, prefixes)};
-  const bool has_sasl = security_protocol(login.cluster).contains("sasl");
-  if (auto file = PasswordFileSettings::read(settings, has_sasl)) {
+  if (auto file = PasswordFileSettings::read(settings, login.cluster)) {
     login.password_file = std::make_unique<PasswordFile>(std::move(*file));
     if (const auto loaded = login.password_file->load(); !loaded) settings.reject("password file", loaded.error().text);
     if (method == "BEARER" || login.cluster != own)
       settings.reject(method_key, "a password file excludes tokens and a login listener of the cluster");
-  } else if (has_sasl) {
+  } else if (security_protocol(login.cluster).contains("sasl")) {
     if (const std::string roles = settings.text("authentication.roles", "**"); roles != "**" && method != "BASIC")
       settings.reject("authentication.roles", "roles need a password file; use the cluster's ACLs");
     login.mechanisms = read_mechanisms(settings, login.cluster);

@@ -15,6 +15,7 @@
 #include "io/linux/identity/local_sources.h"
 #include "machines/sasl/jaas.h"
 #include "machines/sasl/text.h"
+#include "services/frame/client_settings.h"
 
 namespace highwater::services {
 namespace {
@@ -90,18 +91,20 @@ bool is_same_read(const Result<std::string>& left, const Result<std::string>& ri
 
 }  // namespace
 
-std::optional<PasswordFileSettings> PasswordFileSettings::read(Settings& settings, bool has_cluster_login) {
+std::optional<PasswordFileSettings> PasswordFileSettings::read(Settings& settings, const kafka::Config& cluster) {
+  const bool has_cluster_login = security_protocol(cluster).contains("sasl");
   constexpr std::string_view method_key = "authentication.method", extension_key = "rest.extension.classes";
   const auto peek = [&](std::string_view key) {
     return settings.all().contains(key) ? sasl::trimmed(settings.all().find(key)->second) : "";
   };
   std::string_view key = "highwater.login.password.file";
   Result<PasswordFileSettings> found = PasswordFileSettings{settings.text(key)};
+  const bool has_extension = peek(extension_key) == std::string(connect_package) + "BasicAuthSecurityRestExtension";
+  if (has_extension) settings.find(extension_key);
   if (!found->path.empty()) {
-    if (peek(extension_key) == std::string(connect_package) + "BasicAuthSecurityRestExtension")
-      settings.find(extension_key);
-  } else if (peek(extension_key) == std::string(connect_package) + "BasicAuthSecurityRestExtension") {
-    settings.find(key = extension_key);
+    if (has_extension) found->format = Format::connect;
+  } else if (has_extension) {
+    key = extension_key;
     found = read_jaas_entry("KafkaConnect");
   } else if (http::equals_ignoring_case(peek(method_key), "BASIC")) {
     // With SASL, BASIC alone means the cluster's users. Only a file has roles.

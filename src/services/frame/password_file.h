@@ -1,6 +1,8 @@
 // Users and passwords in a file, in the formats of Jetty's and of Kafka Connect's PropertyFileLoginModule.
 #pragma once
 
+#include <highwater/client.h>
+
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -20,8 +22,8 @@ struct PasswordFileSettings {
   Format format = Format::jetty;
   std::vector<std::string> roles;  // a user needs one of them; "*" stands for any. Empty: no role is needed
 
-  // Nothing if no file is named. `has_cluster_login`: the cluster could check the passwords instead.
-  static std::optional<PasswordFileSettings> read(Settings& settings, bool has_cluster_login);
+  // Nothing if no file is named. `cluster` tells whether the brokers could check the passwords instead.
+  static std::optional<PasswordFileSettings> read(Settings& settings, const kafka::Config& cluster);
 };
 
 // Thread-safe.
