@@ -183,13 +183,13 @@ Milliseconds QuerySupervisor::step() {
   }
 }
 
-kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query, bool is_paused) {
+kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query) {
   SqlResult<Topology> topology =
       persistent_topology(*query.plan, *query.target, {settings_.registry_for(query.creator), processing_log_});
   if (!topology) return std::unexpected(kafka::Error{.text = topology.error().text});
   streams::ApplicationOptions options = options_;
   options.on_error = topology->on_error;
-  options.starts_paused = is_paused;
+  options.starts_paused = query.paused;
   if (has_own_cache(query)) options.memory = nullptr;
   HW_ASSIGN(streams::Application application,
             streams::Application::start(topology->graph, config_of(query), std::move(options)));
@@ -197,11 +197,11 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
 }
 
 void QuerySupervisor::start(Lock& lock) {
-  const PersistentQuery query = query_;
-  const bool starts_paused = is_paused();
+  PersistentQuery query = query_;
+  query.paused = is_paused();
   active_plan_ = query.plan;
   lock.unlock();
-  kafka::Result<RunningQueryPtr> opened = open(query, starts_paused);
+  kafka::Result<RunningQueryPtr> opened = open(query);
   lock.lock();
   if (opened) {
     log_.info("Started query {}", query.id);

@@ -80,7 +80,7 @@ class QuerySupervisor {
   bool is_paused() const { return query_.paused || !hold_reason_.empty(); }
   bool is_outdated(const PlanPtr& plan) const { return is_stopping_ || is_terminated_ || query_.plan != plan; }
 
-  kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, bool is_paused);
+  kafka::Result<RunningQueryPtr> open(const PersistentQuery& query);
   void warn(const std::string& text);
   kafka::Config config_of(const PersistentQuery& query) const;
 
