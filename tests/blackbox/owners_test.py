@@ -42,7 +42,7 @@ class Owners(unittest.TestCase):
             "config.providers.file.class": "FileConfigProvider", "config.providers.file.param.allowed.paths": platform.folder,
             "connector.client.config.override.policy": "All", "highwater.connect.max.connectors.per.user": 2, "highwater.connect.max.tasks.per.user": 3,
             "highwater.converter.schema.registry.url": cls.registry.url, "highwater.converter.schema.registry.ssl.truststore.location": platform.ca,
-            "highwater.converter.basic.auth.user.info": ":".join(platform.auth)})
+            "highwater.converter.basic.auth.user.info": ":".join(platform.auth), "highwater.converter.sasl.jaas.config": platform.client["sasl.jaas.config"]})
         cls.team = cls.worker.as_user(cls.a)
 
     @classmethod
@@ -204,6 +204,7 @@ class Owners(unittest.TestCase):
                 (sink | {"topics": f"a.${{file:{self.platform.folder}/secrets:password}}"}, 400, "config providers"),
                 (sink | {"consumer.override.bootstrap.servers": self.platform.bootstrap}, 400, "cannot set it"),
                 ({"connector.class": "S3Sink", "topics": "a.in", "s3.bucket.name": "bucket", "store.url": self.rest.url}, 400, "aws.access.key.id"),
+                (sink | {"value.converter": "AvroConverter", "value.converter.basic.auth.credentials.source": "SASL_INHERIT"}, 400, "needs a password"),
                 (sink | {"tasks.max": 4, "highwater.restricted": "false"}, 403, "max.tasks.per.user")):
             response = self.team.put("/connectors/a.c/config", config)
             self.assertEqual((response.status, words in response.text, "hunter2" in response.text), (code, True, False), (config, response))
@@ -211,6 +212,8 @@ class Owners(unittest.TestCase):
         self.assertEqual(ok(self.team.request("PATCH", "/connectors/a.c/config", {"highwater.restricted": None}))["config"]["highwater.restricted"], "true")
         ok(self.worker.request("PATCH", "/connectors/a.c/config", {"tasks.max": 2}))
         self.assertEqual(status(self.team, "a.c")["owner"], "User:team-a")
+        shown = self.platform.command("connector", "show", "a.c", "--url", self.worker.url, "--user", ":".join(self.a), "--cacert", self.platform.ca)
+        self.assertIn("Owner: User:team-a", shown.stdout)
         self.create(self.team, "a.d", self.sink("a.d", topics="a.in"))
         self.assertIn("max.connectors.per.user", self.team.put("/connectors/a.e/config", self.sink("a.e", topics="a.in")).text)
         ok(self.worker.put("/connectors/a.c/config", sink))  # now an operator's

@@ -97,6 +97,7 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
   add("connector", (*status)["connector"]);
   for (const Json& task : (*status)["tasks"].items()) add("task " + task["id"].text(), task);
   print_table(rows);
+  if (status->contains("owner")) fmt::print("\nOwner: {}\n", (*status)["owner"].text());
   fmt::print("\n");
   for (const auto& [key, value] : config->members()) {
     connect::Secrets secrets;

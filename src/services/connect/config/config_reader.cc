@@ -32,8 +32,9 @@ AllowedPaths own_directory(const WorkerConfig& worker, std::string_view name) {
 
 // Of a registry client. The registry then decides by the credentials that the connector brings.
 void remove_credentials(Properties& settings) {
-  std::erase_if(settings,
-                [](const auto& entry) { return entry.first.contains("auth.") || entry.first.contains("ssl.key"); });
+  std::erase_if(settings, [](const auto& entry) {
+    return entry.first.contains("auth.") || entry.first.contains("ssl.key") || entry.first.contains("sasl.");
+  });
   const auto urls = settings.find("schema.registry.url");
   if (urls == settings.end()) return;
   std::string kept;
