@@ -74,8 +74,10 @@ kafka::Result<std::optional<CommandKey>> read_command_key(const ServerSettings& 
   return first_key(settings, log, std::nullopt);
 }
 
-kafka::Result<CommandKey> create_command_key(const ServerSettings& settings, const Logger& log, bool adopts) {
-  HW_ASSIGN(const auto key, first_key(settings, log, CommandKey{crypto::secure_random(secret_bytes), adopts}));
+kafka::Result<CommandKey> create_command_key(const ServerSettings& settings, const Logger& log,
+                                             std::int64_t command_end_offset) {
+  HW_ASSIGN(const auto key,
+            first_key(settings, log, CommandKey{crypto::secure_random(secret_bytes), command_end_offset > 0}));
   HW_CHECK(key.has_value());
   return *key;
 }

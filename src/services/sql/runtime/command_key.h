@@ -24,6 +24,7 @@ std::string_view signature_of(std::string_view value);
 
 // Both block for some seconds at most. The first key in the key topic counts, so servers that race agree on it.
 kafka::Result<std::optional<CommandKey>> read_command_key(const ServerSettings& settings, const Logger& log);
-kafka::Result<CommandKey> create_command_key(const ServerSettings& settings, const Logger& log, bool adopts);
+kafka::Result<CommandKey> create_command_key(const ServerSettings& settings, const Logger& log,
+                                             std::int64_t command_end_offset);
 
 }  // namespace highwater::sql

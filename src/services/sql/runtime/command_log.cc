@@ -90,7 +90,8 @@ void CommandLog::adopt_key(const CommandKey& key) {
 }
 
 // Blocks the log while the cluster is down: without the key, no record can be judged.
-SqlResult<void> CommandLog::load_key(bool is_needed) {
+SqlResult<void> CommandLog::load_key(std::string_view signature) {
+  const bool is_needed = !signature.empty();
   const kafka::BlockingScope blocking;
   const Deadline deadline(key_delay_limit);
   const std::string context = "Cannot read the key in " + settings_.command_key_topic();
@@ -116,10 +117,10 @@ void CommandLog::halt(const kafka::Received& record, std::string_view reason) {
 void CommandLog::read(const kafka::Received& record) {
   if (!healthy()) return;
   const std::string_view value = record.value.value_or("");
-  const bool claims_signature = !signature_of(value).empty();
+  const std::string_view signature = signature_of(value);
   // A key is written before any record that depends on it.
-  if (!trust().key && (!std::exchange(has_looked_for_key_, true) || claims_signature))
-    if (const auto loaded = load_key(claims_signature); !loaded) return halt(record, loaded.error().text);
+  if (!trust().key && (!std::exchange(has_looked_for_key_, true) || !signature.empty()))
+    if (const auto loaded = load_key(signature); !loaded) return halt(record, loaded.error().text);
   const auto [key, previous] = trust();
   const auto skip = [&](std::string_view reason) {
     strays_.report(logger_, record.topic, record.partition, record.offset, reason);
@@ -132,7 +133,7 @@ void CommandLog::read(const kafka::Received& record) {
   if (is_signed) json.set("format", json["format"].as_int() == signed_format ? Json(unsigned_format) : Json());
   const SqlResult<Command> command = Command::from_json(json);
   if (!command) return halt(record, command.error().text + std::string(upgrade_hint));
-  apply(record, *command, json, is_signed ? signature_of(value) : "");
+  apply(record, *command, json, is_signed ? signature : "");
 }
 
 void CommandLog::apply(const kafka::Received& record, const Command& command, const Json& json,
@@ -199,7 +200,7 @@ SqlResult<void> CommandLog::ensure_key() {
   if (!settings_.signs_commands || trust().key) return {};
   HW_TRY(latest_state());
   HW_TRY(healthy());
-  const auto key = create_command_key(settings_, logger_, log_->position() > 0);
+  const auto key = create_command_key(settings_, logger_, log_->position());
   if (!key) return unavailable(fmt::format("Cannot write to {}: {}", settings_.command_key_topic(), key.error().text));
   adopt_key(*key);
   return {};

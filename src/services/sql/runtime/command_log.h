@@ -76,7 +76,7 @@ class CommandLog {
 
   Trust trust() const;
   void adopt_key(const CommandKey& key);
-  SqlResult<void> load_key(bool is_needed);
+  SqlResult<void> load_key(std::string_view signature);
   SqlResult<void> ensure_key();
   kafka::Milliseconds seal();
   void read(const kafka::Received& record);
