@@ -22,6 +22,10 @@ class TopicsTest(SqlTest):
     def explain(self, query):
         return self.ksql(f"EXPLAIN {query};")[0]["queryDescription"]
 
+    def has_committed(self, query, count):
+        offsets = [entry for task in self.explain(query)["tasksMetadata"] for entry in task["topicOffsets"]]
+        return offsets and all(entry["committedOffset"] >= count for entry in offsets)
+
     def await_error(self, query, cause, phase="RETRYING"):
         def has_it():
             found = self.explain(query)

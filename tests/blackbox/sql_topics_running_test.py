@@ -15,7 +15,7 @@ class WhileRunning(TopicsTest):
         queries = self.three_queries("gone", {"processing.guarantee": "exactly_once_v2"})
         self.produce("gone", 6)
         self.assert_counts("gone", 6)
-        eventually("progress", lambda: all(self.explain(query)["lastProgressTime"] for query in queries))
+        eventually("the commits", lambda: all(self.has_committed(query, 6) for query in queries))
         self.topic("--delete", "gone")
         for query in queries:
             self.await_error(query, "'gone' does not exist")

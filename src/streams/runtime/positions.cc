@@ -42,7 +42,8 @@ Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_off
   const bool was_replaced = is_replaced(input, input.remembered);
   const std::int64_t remembered = input.remembered.value_or(kafka::Position()).offset;
   // Group offsets have no topic id, and a commit can arrive after the brokers have dropped those of the old topic.
-  const bool is_stale = was_replaced && input.committed == remembered && remembered > 0;
+  // Only a changelog can show that: this instance's own position may be older than another's on the new topic.
+  const bool is_stale = input.is_stateful && was_replaced && input.committed == remembered && remembered > 0;
   if (input.committed && !is_stale) return InputStart{input.committed};
   if (was_replaced) return start_after_replacement(input, remembered);
   if (input.remembered)

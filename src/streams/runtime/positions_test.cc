@@ -92,6 +92,12 @@ TEST_CASE("a start that nothing determines needs repair") {
   CHECK(start_of(repartition).value().offset == 0);
 }
 
+TEST_CASE("a stateless task trusts the offset that another instance has committed on a recreated topic") {
+  CHECK(start_of({.partition = only, .topic_id = "b", .committed = 4, .remembered = kafka::Position{"a", 4}})
+            .value()
+            .offset == 4);
+}
+
 TEST_CASE("only the first start follows auto.offset.reset or an offset without a topic id") {
   CHECK(!start_of({.partition = only}).value().offset);
   CHECK(start_of({.partition = only, .is_new = true}).value().offset == kafka::earliest);

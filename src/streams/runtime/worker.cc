@@ -63,8 +63,9 @@ TimeSlice Worker::time_slice() const {
 
 void Worker::poll() {
   const Result<kafka::Records> records = consumer_->poll(Milliseconds(0));
-  // What was read from a deleted topic cannot be read again.
-  if (!replaced_topic_.empty()) checkpoint();
+  // What was read from a deleted topic cannot be read again. But a broker with old metadata can make a topic seem
+  // deleted, so exactly-once must not commit results without its offsets.
+  if (!replaced_topic_.empty() && !settings_.is_exactly_once) checkpoint();
   if (!ok(records)) return;
   if (records->empty()) return refresh_positions();
   run_again_in(0);

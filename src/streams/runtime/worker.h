@@ -93,7 +93,7 @@ class Worker final : public Job {
   Restorer restorer_;
   MemoryPool::Share memory_;
   TopicLayout topics_;          // as of the last assignment
-  std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends after one more commit
+  std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends with this poll
   kafka::Partitions owned_;
   std::optional<GroupLink::Tasks> assigned_;  // until all of them are open
   std::map<TaskId, OwnedTask> tasks_;
