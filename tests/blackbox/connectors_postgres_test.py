@@ -158,6 +158,18 @@ class Tables(unittest.TestCase):
         self.capture("gap", **{"snapshot.mode": "when_needed"})
         self.assertEqual(changes(self.lab.wait_for_records("gap.public.gap", 3)), [("r", 1), ("r", 1), ("r", 2)])
 
+    def test_an_offset_of_another_server_or_before_the_slot_fails_the_task(self):
+        self.database.run("CREATE TABLE moved (id int PRIMARY KEY); INSERT INTO moved VALUES (1)")
+        before_slot = int(self.database.run("SELECT pg_current_wal_lsn() - '0/0'")) - 1
+        self.capture("moved")
+        self.lab.wait("the snapshot's offset", lambda: self.lab.worker.get("/connectors/moved/offsets").json().get("offsets"))
+        for lsn, cause in ((1 << 40, "offset 100/0 is beyond the end of this server's log, 0/"), (before_slot, "no longer has the changes")):
+            self.lab.worker.put("/connectors/moved/stop")
+            change = {"offsets": [{"partition": {"server": "moved"}, "offset": {"lsn": lsn}}]}
+            self.assertEqual(self.lab.worker.request("PATCH", "/connectors/moved/offsets", change).status, 200)
+            self.lab.worker.put("/connectors/moved/resume")
+            self.assertIn(cause, self.lab.wait_for_failure("moved"))
+
 
 if __name__ == "__main__":
     unittest.main()

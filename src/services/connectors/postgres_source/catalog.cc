@@ -151,7 +151,8 @@ TaskResult<> prepare_publication(postgres::Connection& connection, const Options
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const Options& options) {
   const auto rows = connection.query(
       "SELECT confirmed_flush_lsn - '0/0', wal_status = 'lost', plugin = 'pgoutput' AND database = current_database(), "
-      "active "
+      "active, restart_lsn - '0/0', "
+      "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0' "
       "FROM pg_replication_slots WHERE slot_name = " +
       quote_text(options.slot));
   if (!rows) return std::unexpected(rows.error());
@@ -162,7 +163,7 @@ TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, cons
   // Until its reader has gone, the slot may advance beyond the offset that this task has read.
   if (rows->flag(0, 3))
     return retriable(fmt::format("the replication slot {} is active for another connection", options.slot));
-  return Slot{rows->integer(0, 0), rows->flag(0, 1)};
+  return Slot{rows->integer(0, 0), rows->flag(0, 1), rows->integer(0, 4), rows->integer(0, 5)};
 }
 
 }  // namespace highwater::connect::postgres_source

@@ -12,6 +12,8 @@ namespace highwater::connect::postgres_source {
 struct Slot {
   Lsn confirmed = 0;
   bool is_lost = false;  // the server has removed log that it needs
+  Lsn restart = 0;       // it has no change before this
+  Lsn log_end = 0;       // of the server
 };
 
 std::string quoted_name(const Relation& relation);

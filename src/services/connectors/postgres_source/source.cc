@@ -34,9 +34,17 @@ class ChangeSource final : public SourceTask {
           "the replication slot {} was invalidated and changes are lost; drop it and reset the connector's offsets",
           options_.slot));
     }
-    // A slot beyond Debezium's offset is usual, but may also be one that an interrupted snapshot has created.
     const bool may_repeat = options_.snapshot_mode == "when_needed";
-    const bool has_gap = stored && (!slot || ((stored->is_own || may_repeat) && slot->confirmed > stored->lsn));
+    const bool is_foreign = stored && slot && stored->lsn > slot->log_end;
+    if (is_foreign && !may_repeat) {
+      return fatal(
+          fmt::format("the connector's offset {} is beyond the end of this server's log, {}, so it is of another "
+                      "server; reset the connector's offsets, or set snapshot.mode=when_needed",
+                      format_lsn(stored->lsn), format_lsn(slot->log_end)));
+    }
+    // Debezium confirms positions beyond its offset, but so does the slot that an interrupted snapshot has created.
+    const bool has_gap = stored && (!slot || is_foreign ||
+                                    (stored->is_own || may_repeat ? slot->confirmed : slot->restart) > stored->lsn);
     if (has_gap && !may_repeat) {
       return fatal(
           fmt::format("the replication slot {} no longer has the changes after {}; reset the connector's offsets, "
