@@ -5,7 +5,7 @@ import unittest
 from pathlib import Path
 
 from sql_server_test import EARLIEST, stream
-from sql_topics import TopicsTest
+from sql_topics import COUNT, TopicsTest
 
 
 class WhileStopped(TopicsTest):
@@ -25,6 +25,20 @@ class WhileStopped(TopicsTest):
         self.assert_counts("anew", 6)
         for query in queries:
             self.await_warning(query, "'anew' was recreated")
+
+    def test_a_changelog_that_is_lost_with_the_state_directory_gives_a_warning(self):
+        self.start()
+        self.ksql(stream("both", 1))
+        query = self.create(COUNT.format("both"))
+        self.produce("both", 2)
+        self.assert_rows("SELECT n FROM both_n;", [[2]])
+        self.assertEqual(self.explain(query)["queryWarnings"], [])
+        changelog = next(name for name in self.topics() if "BOTH_N" in name and name.endswith("-changelog"))
+        self.stop()
+        self.topic("--delete", changelog)
+        shutil.rmtree(next(Path(self.folder).glob("state*")))
+        self.restart()
+        self.await_warning(query, "starts empty")
 
     def test_lost_offsets_repeat_nothing(self):
         self.start()

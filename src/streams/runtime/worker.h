@@ -66,6 +66,7 @@ class Worker final : public Job {
   Result<void> on_slow_write(Milliseconds waited);
   Result<void> on_topic_event(const kafka::TopicEvent& event);
   std::vector<InputFacts> describe_inputs(const OwnedTask& task) const;
+  void warn_of_empty_stores(Task& task) const;
   Result<void> seek_to_starts(std::span<const InputFacts> inputs);
 
   // worker.cc: the processing loop

@@ -104,14 +104,27 @@ std::vector<InputFacts> Worker::describe_inputs(const OwnedTask& task) const {
   const bool has_offsets =
       std::ranges::any_of(inputs, [](const InputFacts& input) { return input.committed.has_value(); });
   for (InputFacts& input : inputs) input.has_state_without_positions = !in_state && !has_offsets;
-  if (std::ranges::none_of(inputs, [](const InputFacts& input) { return input.committed > 0; })) return inputs;
-  for (const Store* store : stores)
-    if (store->offset() == 0)
-      instance_.warn(
-          fmt::format("Partition {} of store '{}' starts empty after the group's offsets. If its changelog was "
-                      "deleted, earlier records are missing from it",
-                      operators.options().partition, store->definition().name));
+  const auto has_read = [](const InputFacts& input) {
+    return input.committed > input.configured.value_or(kafka::Position()).offset;
+  };
+  if (std::ranges::any_of(inputs, has_read)) warn_of_empty_stores(operators);
   return inputs;
+}
+
+// Earlier releases wrote nothing to a partition whose store did not change, so one empty partition shows no loss.
+void Worker::warn_of_empty_stores(Task& task) const {
+  for (const std::size_t store : task.subtopology().stores) {
+    const auto has_changelog = [&](const auto& entry) {
+      const SharedTask& other = *entry.second.shared;
+      return entry.first.subtopology == task.options().subtopology &&
+             (other.task->store(store).offset() > 0 || restorer_.lag(other) > 0);
+    };
+    if (std::ranges::any_of(tasks_, has_changelog)) continue;
+    instance_.warn(
+        fmt::format("Partition {} of store '{}' starts empty after the group's offsets. If its changelog was "
+                    "deleted, earlier records are missing from it",
+                    task.options().partition, task.store(store).definition().name));
+  }
 }
 
 Result<void> Worker::seek_to_starts(std::span<const InputFacts> inputs) {
