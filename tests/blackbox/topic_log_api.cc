@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <cstdlib>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -124,6 +125,21 @@ TEST_CASE("a reader reports a deleted topic, and applies nothing from a longer s
   wait_until([&] { return !old->ready(); });
   CHECK(old->ready().error().text.contains("was replaced"));
   CHECK(old.seen() == "a+");
+}
+
+TEST_CASE("a write returns although its caller holds the only thread of the pool") {
+  const kafka::Runtime runtime = kafka::Runtime::open({.active_threads = 1, .max_threads = 1}).value();
+  Instance log({.topic = "one-thread", .runtime = runtime});
+  REQUIRE(log->write(one("a")));
+  std::promise<bool> written;
+  std::future<bool> result = written.get_future();
+  const kafka::Task task = runtime.create_task([&] {
+    written.set_value(log->write(one("b")).has_value());
+    return kafka::Task::until_woken;
+  });
+  task.wake();
+  CHECK(result.get());
+  CHECK(log.seen() == "a+b+");
 }
 
 TEST_CASE("added partitions are read, unless the log needs a total order") {

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "foundation/base/try.h"
 #include "io/linux/clock.h"
@@ -65,7 +68,11 @@ void LogFollower::close() {
   changed_.notify_all();
 }
 
-void LogFollower::join() { task_.stop(); }
+void LogFollower::join() {
+  task_.stop();
+  const std::lock_guard stepping(stepping_);
+  reader_.reset();
+}
 
 kafka::Result<void> LogFollower::is_open() const {
   const std::lock_guard lock(mutex_);
@@ -102,6 +109,11 @@ bool LogFollower::exists() const {
 std::int64_t LogFollower::position(std::int32_t partition) const {
   const std::lock_guard lock(mutex_);
   return progress_.position(partition).offset;
+}
+
+std::string LogFollower::topic_id() const {
+  const std::lock_guard lock(mutex_);
+  return progress_.position(0).topic_id;
 }
 
 kafka::Partitions LogFollower::partitions() const {
@@ -177,7 +189,17 @@ kafka::Result<kafka::Offsets> LogFollower::end_offsets() {
 kafka::Result<void> LogFollower::wait_for(const kafka::Offsets& ends, Clock::time_point deadline) {
   const kafka::BlockingScope blocking;
   std::unique_lock lock(mutex_);
-  changed_.wait_until(lock, deadline, [&] { return ended_ || progress_.has_reached(ends); });
+  const auto is_over = [&] { return ended_ || progress_.has_reached(ends); };
+  // The callers may hold every thread of the pool, so they read in place of the task.
+  while (!is_over() && Clock::now() < deadline) {
+    const std::uint64_t seen = signals_;
+    lock.unlock();
+    if (const std::unique_lock stepping(stepping_, std::try_to_lock); stepping && may_read()) read();
+    lock.lock();
+    // The time limit covers a signal that came just before another thread ended its step.
+    changed_.wait_until(lock, std::min(deadline, Clock::now() + kafka::Milliseconds(100)),
+                        [&] { return is_over() || signals_ != seen; });
+  }
   if (ended_) return std::unexpected(*ended_);
   if (progress_.has_reached(ends)) return {};
   return std::unexpected(
@@ -186,7 +208,26 @@ kafka::Result<void> LogFollower::wait_for(const kafka::Offsets& ends, Clock::tim
                                        last_error_ ? ". " + last_error_->text : "")});
 }
 
+void LogFollower::signal() {
+  {
+    const std::lock_guard lock(mutex_);
+    ++signals_;
+  }
+  changed_.notify_all();
+  task_.wake();
+}
+
+bool LogFollower::may_read() const { return is_open() && supervisor_.next(io::read_monotonic()) == Action::run; }
+
+void LogFollower::read() {
+  const auto more = consume();
+  if (!more) on_error(more.error());
+  if (more.value_or(true)) return signal();
+  changed_.notify_all();
+}
+
 kafka::Milliseconds LogFollower::step() {
+  const std::lock_guard stepping(stepping_);
   if (is_started_) supervisor_.set_target(supervisor::Target::running);
   if (!is_open()) supervisor_.set_target(supervisor::Target::stopped);
   if (reader_ && partitions().size() != assigned_.size()) supervisor_.restart();
@@ -202,12 +243,9 @@ kafka::Milliseconds LogFollower::step() {
         supervisor_.on_started();
       }
       return kafka::Task::at_once;
-    case Action::run: {
-      const auto more = consume();
-      changed_.notify_all();
-      if (!more) on_error(more.error());
-      return more.value_or(true) ? kafka::Task::at_once : kafka::Task::until_woken;
-    }
+    case Action::run:
+      read();
+      return kafka::Task::until_woken;
     case Action::stop:
       reader_.reset();
       supervisor_.on_stopped();
@@ -221,6 +259,8 @@ kafka::Milliseconds LogFollower::step() {
 }
 
 kafka::Result<void> LogFollower::open_reader() {
+  // Partitions may have been added while there was no reader. A deleted topic is reported by the reader.
+  if (exists()) std::ignore = verify_topic();
   HW_ASSIGN(const kafka::Offsets ends, end_offsets());
   std::unique_lock lock(mutex_);
   progress_.on_ends(ends);
@@ -235,7 +275,7 @@ kafka::Result<void> LogFollower::open_reader() {
   HW_TRY(reader_->assign(assigned_));
   for (const kafka::Partition& partition : assigned_)
     HW_TRY(reader_->seek_to(partition, progress.position(partition.index)));
-  reader_->on_ready(task_.waker());
+  reader_->on_ready([this] { signal(); });
   return {};
 }
 
@@ -263,9 +303,11 @@ kafka::Result<bool> LogFollower::consume() {
   const std::optional<kafka::Error> trouble = records.empty() ? reader_->trouble() : std::nullopt;
   if (!records.empty()) supervisor_.on_progress(now());
   if (has_fetched && !trouble) supervisor_.on_success();
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (trouble || has_fetched) last_error_ = trouble;
-  if (!records.empty()) is_deleted_ = false;
+  const bool may_be_back = is_deleted_ && !trouble;  // a broker with old metadata may have reported the deletion
+  lock.unlock();
+  if (may_be_back) std::ignore = verify_topic();
   return !records.empty();
 }
 
@@ -281,7 +323,8 @@ kafka::Result<void> LogFollower::on_topic_event(const kafka::TopicEvent& event) 
     case log_truncated:
       return fail_as_replaced();
     case partitions_added:
-      return verify_topic();
+      return adopt({.id = topic_id(),
+                    .partitions = std::vector<kafka::PartitionFacts>(static_cast<std::size_t>(event.partition_count))});
     case records_removed:
       // A replay starts wherever the log does.
       if (position(event.partition.index) == 0) return {};

@@ -52,6 +52,11 @@ class LogFollower {
   LogFollower(const TopicLogOptions& options, Logger log, kafka::Admin admin, kafka::Consumer end_reader);
 
   kafka::Milliseconds step();
+  // Tells the task and the waiting callers that there is something to do.
+  void signal();
+  // The next six need stepping_.
+  bool may_read() const;
+  void read();
   // Does nothing if there is no topic yet.
   kafka::Result<void> open_reader();
   // Returns whether there may be more to read.
@@ -60,6 +65,7 @@ class LogFollower {
   void on_error(const kafka::Error& error);
   kafka::Result<void> advance(std::int32_t partition, std::int64_t offset);
   kafka::Result<void> adopt(const kafka::TopicFacts& topic);
+  std::string topic_id() const;
   kafka::Partitions partitions() const;
   // Needs the mutex.
   std::unexpected<kafka::Error> unavailable(std::string_view what) const;
@@ -70,17 +76,18 @@ class LogFollower {
   kafka::Admin admin_;
   kafka::Consumer end_reader_;  // read_uncommitted, so that it sees the high watermark
 
-  // Only for the task.
+  std::mutex stepping_;  // held by the task, or by a caller that reads in its place; guards the next three
   supervisor::Supervisor supervisor_;
   std::optional<kafka::Consumer> reader_;  // the supervised job
   kafka::Partitions assigned_;
 
-  mutable std::mutex mutex_;  // guards the next five
+  mutable std::mutex mutex_;  // guards the next six
   std::condition_variable changed_;
   ReplayProgress progress_;
   std::optional<kafka::Error> ended_;       // final
   std::optional<kafka::Error> last_error_;  // until the reader works again
   bool is_deleted_ = false;
+  std::uint64_t signals_ = 0;
 
   std::atomic<bool> is_started_ = false;
   kafka::Task task_;  // last: it uses all of the above

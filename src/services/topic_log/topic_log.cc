@@ -22,6 +22,7 @@ kafka::Config writer_config(const TopicLogOptions& options) {
   config["acks"] = "all";
   config["enable.idempotence"] = "true";
   config["linger.ms"] = "0";
+  config["allow.auto.create.topics"] = "false";  // the broker's defaults would lose state
   config["max.block.ms"] = config["delivery.timeout.ms"] = std::to_string(options.timeout.count());
   config["request.timeout.ms"] = std::to_string(options.timeout.count() / 2);
   return config;
