@@ -110,11 +110,15 @@ void reject_unused_steps(ConfigReader& reader, ConnectorConfig& config) {
 
 // Without these keys, a connector takes the worker's identity from the environment.
 void withhold_worker_identity(ConnectorConfig& config) {
-  constexpr std::string_view identity_keys[] = {"aws.access.key.id", "hdfs.user.name", "database.password",
-                                                "connection.password"};
+  constexpr std::string_view reason =
+      "a restricted connector needs it, because it gets none of the worker's credentials";
+  constexpr std::string_view identity_keys[] = {"aws.access.key.id", "hdfs.user.name", "database.password"};
   for (const ConfigKey& key : config.type->keys)
     if (std::ranges::count(identity_keys, key.name) > 0 && config.own.text(key.name).empty())
-      config.own.reject(key.name, "a restricted connector needs it, because it gets none of the worker's credentials");
+      config.own.reject(key.name, reason);
+  // Sinks over HTTP have this key too, but only libpq reads the environment.
+  if (config.own.text("connection.url").starts_with("jdbc:") && config.own.text("connection.password").empty())
+    config.own.reject("connection.password", reason);
   config.consumer["allow.auto.create.topics"] = "false";
 }
 
