@@ -7,6 +7,7 @@ import json
 import os
 import struct
 import unittest
+from pathlib import Path
 
 from harness import BINARY
 from teams_test import BROKER, PREFIXED, copy, eventually, stream
@@ -92,12 +93,17 @@ class Owners(unittest.TestCase):
             self.assertIn("Skipped the stray record at offset", server.output)
 
         secret = base64.urlsafe_b64decode(json.loads(self.read("_confluent-ksql-new_command_key")[0])["secret"] + "=")
-        signed = f'{json.loads(self.read(topic)[-1])["signature"]}\n1\nk"format":3}}'
-        signature = base64.urlsafe_b64encode(hmac.digest(secret, signed.encode(), hashlib.sha256)).decode().rstrip("=")
-        self.write(topic, f'{{"signature":"{signature}","format":3}}', "k")
+        rest = f'"format":3,"previous":"{json.loads(self.read(topic)[-1])["signature"]}"}}'
+        signature = base64.urlsafe_b64encode(hmac.digest(secret, f"1\nk{rest}".encode(), hashlib.sha256)).decode().rstrip("=")
+        self.write(topic, f'{{"signature":"{signature}",{rest}', "k")
         self.assertIn("Upgrade this server", self.ksql("CREATE TYPE late AS INT;", status=503, server=first).text)
-        for server in (first, second):
-            server.kill()
+        first.kill()
+        second.kill()
+        Path(offsets := f"{self.platform.folder}/delete.json").write_text(json.dumps({"partitions": [{"topic": topic, "partition": 0, "offset": 1}], "version": 1}))
+        self.platform.tool("delete-records", "--offset-json-file", offsets)
+        first.start()
+        eventually("the gap", lambda: "Commands before it are missing" in first.get("/readyz").text)
+        first.kill()
 
     def test_an_unsigned_topic_is_kept_and_then_sealed(self):
         topic = "_confluent-ksql-old_command_topic"
@@ -208,6 +214,10 @@ class Owners(unittest.TestCase):
                 (sink | {"tasks.max": 4, "highwater.restricted": "false"}, 403, "max.tasks.per.user")):
             response = self.team.put("/connectors/a.c/config", config)
             self.assertEqual((response.status, words in response.text, "hunter2" in response.text), (code, True, False), (config, response))
+        for config, errors in (({"connector.class": "HttpSink", "http.api.url": self.rest.url}, 0),
+                               ({"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "connection.url": "jdbc:postgresql://127.0.0.1/d?user=u"}, 1)):
+            checked = ok(self.team.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | {"name": "a.c", "topics": "a.in"}))
+            self.assertEqual(checked["error_count"], errors, config)
         self.create(self.team, "a.c", sink)
         self.assertEqual(ok(self.team.request("PATCH", "/connectors/a.c/config", {"highwater.restricted": None}))["config"]["highwater.restricted"], "true")
         ok(self.worker.request("PATCH", "/connectors/a.c/config", {"tasks.max": 2}))

@@ -16,9 +16,8 @@ constexpr std::string_view before_signature = R"({"signature":")";
 constexpr std::string_view after_signature = R"(",)";
 constexpr std::size_t envelope_bytes = before_signature.size() + signature_bytes + after_signature.size();
 
-std::string envelope(const CommandKey& key, std::string_view previous, std::string_view record_key,
-                     std::string_view members) {
-  const std::string input = fmt::format("{}\n{}\n{}{}", previous, record_key.size(), record_key, members);
+std::string envelope(const CommandKey& key, std::string_view record_key, std::string_view members) {
+  const std::string input = fmt::format("{}\n{}{}", record_key.size(), record_key, members);
   const std::string signature = crypto::encode_base64url(crypto::hmac_of(crypto::Hash::sha_256, key.secret, input));
   return fmt::format("{}{}{}", before_signature, signature, after_signature);
 }
@@ -55,14 +54,14 @@ kafka::Result<std::optional<CommandKey>> first_key(const ServerSettings& setting
 
 }  // namespace
 
-std::string CommandKey::sign(std::string_view previous, std::string_view record_key, std::string_view object) const {
-  return envelope(*this, previous, record_key, object.substr(1)).append(object.substr(1));
+std::string CommandKey::sign(std::string_view record_key, std::string_view object) const {
+  return envelope(*this, record_key, object.substr(1)).append(object.substr(1));
 }
 
-bool CommandKey::verify(std::string_view previous, std::string_view record_key, std::string_view value) const {
+bool CommandKey::verify(std::string_view record_key, std::string_view value) const {
   return !signature_of(value).empty() &&
          crypto::equal_secrets(value.substr(0, envelope_bytes),
-                               envelope(*this, previous, record_key, value.substr(envelope_bytes)));
+                               envelope(*this, record_key, value.substr(envelope_bytes)));
 }
 
 std::string_view signature_of(std::string_view value) {

@@ -14,9 +14,9 @@ struct CommandKey {
   std::string secret;
   bool adopts = false;  // the topic had records when the key was made: they count up to the first signed one
 
-  // `object` is a JSON object with members, and `previous` the signature of the last command that counted.
-  std::string sign(std::string_view previous, std::string_view record_key, std::string_view object) const;
-  bool verify(std::string_view previous, std::string_view record_key, std::string_view value) const;
+  // `object` is a JSON object with members.
+  std::string sign(std::string_view record_key, std::string_view object) const;
+  bool verify(std::string_view record_key, std::string_view value) const;
 };
 
 // Empty unless the value begins as those of CommandKey::sign() do.

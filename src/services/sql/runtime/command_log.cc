@@ -125,11 +125,17 @@ void CommandLog::read(const kafka::Received& record) {
   const auto skip = [&](std::string_view reason) {
     strays_.report(logger_, record.topic, record.partition, record.offset, reason);
   };
-  const bool is_signed = key && key->verify(previous, record.key.value_or(""), value);
-  if (!is_signed && key && (!key->adopts || !previous.empty()))
-    return skip("no server signed it for this place in the topic");
+  const bool is_signed = key && key->verify(record.key.value_or(""), value);
+  if (!is_signed && key && (!key->adopts || !previous.empty())) return skip("no server signed it");
   Json json = Json::parse(value).value_or(Json());
   if (!is_signed && !json.contains("format") && !json.contains("statement")) return skip("it is not a command");
+  if (!is_signed && !signature.empty())
+    return halt(record, "It was signed with another key. Restore " + settings_.command_key_topic() + ".");
+  if (const std::string& before = json["previous"].text(); is_signed && before != previous) {
+    if (earlier_signatures_.contains(before)) return skip("it is a copy of a command");
+    return halt(record, "Commands before it are missing. Restore the topic.");
+  }
+  if (is_signed) earlier_signatures_.insert(previous);
   if (is_signed) json.set("format", json["format"].as_int() == signed_format ? Json(unsigned_format) : Json());
   const SqlResult<Command> command = Command::from_json(json);
   if (!command) return halt(record, command.error().text + std::string(upgrade_hint));
@@ -248,9 +254,11 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
     const auto [key, previous] = trust();
     HW_ASSIGN(const Submission submission, prepare(state()->engine));
     Json json = to_json(submission, request);
-    if (key) json.set("format", signed_format);
-    const services::LogRecord record{submission.id,
-                                     key ? key->sign(previous, submission.id, json.dump()) : json.dump()};
+    if (key) {
+      json.set("format", signed_format);
+      json.add("previous", previous);
+    }
+    const services::LogRecord record{submission.id, key ? key->sign(submission.id, json.dump()) : json.dump()};
     if (record.value->size() > max_command_bytes) return invalid("The statement and its columns exceed 8 MiB.");
     const auto written = writer_->write({&record, 1});
     if (!written) writer_.reset();

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "services/sql/engine/engine.h"
@@ -89,7 +90,9 @@ class CommandLog {
   std::function<void()> on_change_;
   StopSignal stopped_;
   services::StrayRecords strays_;
-  bool has_looked_for_key_ = false;  // only for the log's task
+  // Only for the log's task.
+  bool has_looked_for_key_ = false;
+  std::set<std::string> earlier_signatures_;  // the past values of trust_.signature
 
   mutable std::mutex mutex_;
   Trust trust_;
