@@ -125,6 +125,14 @@ class Owners(unittest.TestCase):
         eventually("the failure", lambda: "Restore that topic" in new.get("/readyz").text)
         new.kill()
 
+    def test_a_server_without_its_command_topic_is_degraded(self):
+        server = self.start_sql("deleted")
+        self.addCleanup(server.kill)
+        self.ksql("CREATE TYPE one AS INT;", server=server)
+        self.platform.tool("topics", "--delete", "--topic", "_confluent-ksql-deleted_command_topic")
+        eventually("the status", lambda: "DEGRADED" in server.get("/info").text)
+        self.assertEqual(server.get("/healthcheck").status, 503)
+
     def explain(self, query):
         return self.ksql(f"EXPLAIN {query};", self.a).json()[0]["queryDescription"]
 

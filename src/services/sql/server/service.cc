@@ -101,10 +101,11 @@ class SqlService final : public services::Service {
   std::string cluster_id() { return probe_->admin().describe_cluster().value_or(kafka::ClusterFacts()).id; }
 
   Response info() {
+    const bool is_degraded = backend_.commands.replayed() && !backend_.commands.ready();
     const Json info = Json::object({{"version", api_version},
                                     {"kafkaClusterId", cluster_id()},
                                     {"ksqlServiceId", backend_.settings.service_id},
-                                    {"serverStatus", backend_.commands.healthy() ? "RUNNING" : "DEGRADED"}});
+                                    {"serverStatus", is_degraded ? "DEGRADED" : "RUNNING"}});
     return Response::json(200, Json::object({{"KsqlServerInfo", info}}));
   }
 
@@ -119,7 +120,7 @@ class SqlService final : public services::Service {
   Response health() {
     const std::pair<const char*, bool> checks[] = {{"metastore", backend_.commands.replayed().has_value()},
                                                    {"kafka", !cluster_id().empty()},
-                                                   {"commandRunner", backend_.commands.healthy().has_value()}};
+                                                   {"commandRunner", backend_.commands.ready().has_value()}};
     bool is_healthy = true;
     Json details = Json::object();
     for (const auto& [name, passed] : checks) {
