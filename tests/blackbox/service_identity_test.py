@@ -205,10 +205,17 @@ class Identity(unittest.TestCase):
         login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{lister[0]}" password="{lister[1]}";'
         blind = self.platform.start("sample", {"client.sasl.mechanism": "SCRAM-SHA-512", "client.sasl.jaas.config": login})
         self.assertEqual(ok(blind.as_user(owner).get("/grants/owned"))["grants"], [])
-        self.assertEqual((ok(self.sample.post("/loss", grants)), blind.as_user(owner).post("/loss", grants).status), ("", 503))
+        self.assertEqual((ok(self.sample.post("/loss", grants)), ok(blind.as_user(owner).post("/loss", grants))), ("", ""))
         self.platform.tool("acls", "--remove", "--force", "--topic", "owned")
         self.assertEqual(eventually("the loss", lambda: ok(self.sample.post("/loss", grants))), "User:owner no longer has READ on topic owned.")
         self.assertEqual(ok(self.sample.post("/loss", of_super_user)), "")
+
+    def test_one_user_cannot_take_all_clients_of_the_proxy(self):
+        self.create_topic("a.shared")
+        rest = self.platform.start("rest", {"schema.registry.url": "", "highwater.rest.max.users": 2})
+        stream = self.open_request(rest, self.ann, "POST", f"/v3/clusters/{self.cluster}/topics/a.shared/records", " ")
+        self.assertEqual(self.enterContext(stream.getresponse()).status, 200)
+        self.assertEqual([rest.as_user(user).get("/topics").status for user in (token("ann"), token("bob"), token("bob"))], [429, 200, 200])
 
     def test_one_user_cannot_take_all_threads_or_streams(self):
         ann = self.sample.as_user(self.ann)
@@ -222,6 +229,19 @@ class Identity(unittest.TestCase):
         eventually("a refusal", lambda: 'highwater_http_requests_total{method="GET",route="/user",status="429"}' in self.sample.metrics())
         waiting[0].close()
         self.assertEqual(sorted(self.enterContext(connection.getresponse()).status for connection in waiting[2:]), [200, 429])
+
+
+class OpenResources(unittest.TestCase):
+    def test_an_owner_loses_a_resource_that_gets_its_first_acl(self):
+        platform = self.enterContext(Platform(BINARY, {"allow.everyone.if.no.acl.found": "true"}, secure=True))
+        owner = platform.add_user("owner")
+        platform.allow("other", "Read", "--topic", "closed")  # its denial shows that the owner is no super user
+        sample = platform.start("sample", LOGIN)
+        eventually("the ACL", lambda: sample.as_user(owner).get("/check/topic/closed").status == 403)
+        grants = ok(sample.as_user(owner).get("/grants/open"))
+        self.assertEqual(ok(sample.post("/loss", grants)), "")
+        platform.allow("other", "Read", "--topic", "open")
+        self.assertIn("READ on topic open", eventually("the loss", lambda: ok(sample.post("/loss", grants))))
 
 
 if __name__ == "__main__":

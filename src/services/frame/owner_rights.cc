@@ -159,7 +159,7 @@ Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permis
   owner.allows_if_no_acl = facts.may_allow_if_no_acl;
   for (const Permission& permission : permissions) {
     OwnerGrants::Grant grant{permission.operation, permission.resource, std::string(permission.name)};
-    if (decide_by_acls(*acls, owner.principal, permission, false).allowed &&
+    if (decide_by_acls(*acls, owner.principal, permission, owner.allows_if_no_acl).allowed &&
         std::ranges::count(owner.grants, grant) == 0)
       owner.grants.push_back(std::move(grant));
   }
@@ -172,6 +172,7 @@ Result<std::optional<std::string>> OwnerRights::find_loss(const OwnerGrants& own
   auto acls = state_->acls_since(now, state_->context.login_cache_time());
   // The cached ACLs may be older than the grant, if another instance recorded it.
   if (acls && first_loss(*acls, owner)) acls = state_->acls_since(now);
+  if (!acls && hides_acls(acls.error())) return std::nullopt;
   if (!acls) return failure(acls.error().text);
   return first_loss(*acls, owner);
 }

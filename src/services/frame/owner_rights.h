@@ -44,7 +44,7 @@ class OwnerRights {
   // Call it when `user` creates, replaces or resumes the object, with permissions that User::may() has confirmed. A
   // failure means that the cluster did not respond: send a 503.
   Result<OwnerGrants> record(const User& user, std::span<const Permission> permissions);
-  // "User:alice no longer has READ on topic orders.", or nothing. A failure means that the ACLs cannot be listed now:
+  // "User:alice no longer has READ on topic orders.", or nothing. A failure means that the cluster did not respond:
   // change nothing. The ACLs are cached for Context::login_cache_time(), so one call per object is cheap.
   Result<std::optional<std::string>> find_loss(const OwnerGrants& owner);
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "io/linux/clock.h"
@@ -72,10 +73,11 @@ Outcome<ClientPtr> ClientPool::open(const http::Request& request, const services
   return UserClient::open(options, runtime_, counters_);
 }
 
-ClientPtr ClientPool::remove_least_recent() {
+ClientPtr ClientPool::remove_least_recent(std::string_view principal) {
   auto oldest = clients_.end();
   for (auto each = clients_.begin(); each != clients_.end(); ++each)
-    if (each->second.is_unused() && (oldest == clients_.end() || each->second.last_used < oldest->second.last_used))
+    if (each->second.is_unused() && (principal.empty() || each->second.principal == principal) &&
+        (oldest == clients_.end() || each->second.last_used < oldest->second.last_used))
       oldest = each;
   return oldest == clients_.end() ? nullptr : clients_.extract(oldest).mapped().client;
 }
@@ -86,12 +88,20 @@ Outcome<ClientPtr> ClientPool::client_of(const http::Request& request) {
   const std::lock_guard lock(mutex_);
   auto found = clients_.find(user->id());
   if (found == clients_.end()) {
-    if (clients_.size() >= max_users_) evicted = remove_least_recent();
+    const auto is_own = [&](const auto& each) { return each.second.principal == user->principal(); };
+    if (std::cmp_greater_equal(std::ranges::count_if(clients_, is_own), (max_users_ + 1) / 2)) {
+      evicted = remove_least_recent(user->principal());
+      if (!evicted)
+        return refuse(
+            Code::too_many_requests,
+            fmt::format("{} is active with too many credentials (highwater.rest.max.users).", user->principal()));
+    }
+    if (clients_.size() >= max_users_) evicted = remove_least_recent({});
     if (clients_.size() >= max_users_)
       return refuse(Code::unavailable, fmt::format("{} users are active (highwater.rest.max.users).", max_users_));
     auto client = open(request, *user);
     if (!client) return client;
-    found = clients_.emplace(user->id(), Entry{std::move(*client), {}}).first;
+    found = clients_.emplace(user->id(), Entry{std::move(*client), {}, user->principal()}).first;
   }
   found->second.last_used = io::read_monotonic();
   return found->second.client;

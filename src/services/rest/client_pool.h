@@ -27,12 +27,14 @@ class ClientPool {
   struct Entry {
     ClientPtr client;
     Instant last_used;
+    std::string principal;  // who may have several credentials
 
     bool is_unused() const { return client.use_count() == 1 && !client->is_producing(); }
   };
   void read_registry_settings(services::Context& context);
   Outcome<ClientPtr> open(const http::Request& request, const services::User& user);
-  ClientPtr remove_least_recent();
+  // Of that principal, or of anybody if it is empty. Null if all are in use.
+  ClientPtr remove_least_recent(std::string_view principal);
 
   kafka::Runtime runtime_;
   UserClient::Options options_;
