@@ -99,7 +99,8 @@ class PositionsTest(unittest.TestCase):
     def test_a_deleted_topic_is_awaited_and_its_successor_read_from_the_start(self):
         self.copy("ab")
         self.topic("--delete")
-        self.assertIn("deleted", wait_for_task(self.worker, self.name, lambda task: task.get("retrying") and "delete" in task["last_error"])["last_error"])
+        self.lab.wait("the warning", lambda: f"Topic '{self.name}' was deleted" in self.worker.output)
+        self.assertIn(self.name, wait_for_task(self.worker, self.name, lambda task: task.get("retrying"))["last_error"])
         self.topic("--create")
         self.send("cde")
         self.expect("abcde")
@@ -164,6 +165,28 @@ class PositionsTest(unittest.TestCase):
         self.resume()
         self.expect("adf")
         self.assertIn("continuing because of", self.last_error())
+
+    def test_a_removed_transaction_marker_is_no_loss(self):
+        produce(self.platform.bootstrap, self.name, "a", "-X", "transactional.id=marker")
+        self.lab.create(self.name, self.sink)
+        self.lab.wait("the offset after the marker", lambda: offsets(self.worker, self.name) == [{"kafka_offset": 2}])
+        self.lab.delete_all()
+        self.remove_records_below(1)
+        # An earlier release leaves the offset of the marker, and no stored position.
+        self.platform.tool("consumer-groups", "--group", "earlier", "--reset-offsets", "--topic", self.name, "--to-offset", "1", "--execute")
+        self.remove_records_below(2)
+        self.send("b")
+        self.lab.create(self.name, self.sink | {"consumer.override.group.id": "earlier"})
+        self.expect("ab")
+        self.assertIn("transaction marker", self.last_error())
+
+    def test_where_an_idle_partition_starts_is_committed_and_reported_if_it_may_skip(self):
+        self.topic("--alter", "--partitions", "2")
+        self.send("--", 1)
+        self.platform.tool("consumer-groups", "--group", f"connect-{self.name}", "--reset-offsets", "--topic", f"{self.name}:0", "--to-offset", "0", "--execute")
+        self.lab.create(self.name, self.sink | LATEST)
+        self.lab.wait("the start", lambda: {"kafka_offset": 2} in offsets(self.worker, self.name))
+        self.assertIn("partition 1, but of others", self.last_error())
 
     def archive(self, sink, store):
         config = sink(self.enterContext(Mock(store, [])).url) | {"topics": self.name}

@@ -30,6 +30,13 @@ TaskResult<std::int64_t> first_offset(kafka::Consumer& consumer, const kafka::Pa
   return (*offsets)[partition];
 }
 
+// Earlier releases and Apache's workers commit only the partitions that had records.
+bool has_other_offsets(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
+  kafka::Partitions all;
+  for (std::int32_t index = 0; index < event.partition_count; ++index) all.insert({event.partition.topic, index});
+  return !consumer.committed(all).value_or(kafka::Offsets()).empty();
+}
+
 TaskResult<> positioned(const kafka::Result<void>& sought) {
   return sought ? TaskResult<>() : retriable("Seeking failed: " + sought.error().text);
 }
@@ -193,13 +200,18 @@ TaskResult<> SinkPositions::tolerate_gap(std::string_view cause, std::optional<s
 }
 
 TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
-  const auto found = entries_.find(event.partition);
-  if (found == entries_.end()) return {};
-  const kafka::Position& position = found->second.position;
-  const std::string lost = fmt::format("The group {} has no offset of {}", config_.group(), describe(event.partition));
   const auto policy = config_.consumer.find("auto.offset.reset");
+  const bool is_earliest = policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest");
+  const std::string lost = fmt::format("The group {} has no offset of {}", config_.group(), describe(event.partition));
+  const auto found = entries_.find(event.partition);
+  if (found == entries_.end()) {
+    if (!is_earliest && has_other_offsets(consumer, event))
+      warn_(fmt::format("{}, but of others; auto.offset.reset={} may skip its records", lost, policy->second));
+    return {};
+  }
+  const kafka::Position& position = found->second.position;
   // Deleting the group is a usual way to write a topic again.
-  if (policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest")) {
+  if (is_earliest) {
     HW_ASSIGN(const std::int64_t start, first_offset(consumer, event.partition));
     if (start < position.offset)
       warn_(fmt::format("{}; writing the records from offset {} to {} again", lost, start, position.offset - 1));
@@ -231,7 +243,14 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
   // The group is ahead of a position in the target where there was nothing to write, as at a transaction marker.
   auto committed = config_.type->stores_positions ? consumer.committed({event.partition}) : kafka::Offsets();
   if (!committed) return kafka_error("Reading the group's offsets", committed.error());
-  if ((*committed)[event.partition] < start) HW_TRY(tolerate_gap(cause, start));
+  // Earlier releases and Apache's workers commit the offset of a final marker itself.
+  const bool may_be_marker =
+      !entries_.contains(event.partition) && event.position && event.position->offset + 1 == start;
+  if (may_be_marker) {
+    warn_(fmt::format("{}; continuing, because that offset may have been a transaction marker", cause));
+  } else if ((*committed)[event.partition] < start) {
+    HW_TRY(tolerate_gap(cause, start));
+  }
   return positioned(consumer.seek(event.partition, start));
 }
 

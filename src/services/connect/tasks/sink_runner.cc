@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -167,10 +166,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     }
     const bool has_records = batch_.is_pending();
     HW_TRY(deliver());
-    if (monotonic_ms() >= commit_at_ms_) {
-      if (!has_records) skip_markers();
-      HW_TRY(commit());
-    }
+    if (monotonic_ms() >= commit_at_ms_) HW_TRY(commit());
     const std::int64_t lag_at_ms = update_lag();
     if (has_records) return kafka::Task::at_once;
     return std::min(time_until(std::min(commit_at_ms_, lag_at_ms)), task_->idle_limit());
@@ -197,11 +193,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     }
     const std::optional<kafka::Error> trouble = polled->empty() ? consumer_->trouble() : std::nullopt;
     if (trouble && !trouble->is_transient()) return kafka_error("Reading", *trouble);
-    if (!deleted_topics_.empty()) {
-      report_kafka_trouble(fmt::format("Topic {} was deleted; waiting for a new one", *deleted_topics_.begin()));
-    } else {
-      report_kafka_trouble(trouble ? trouble->text : "");
-    }
+    report_kafka_trouble(trouble ? trouble->text : "");
     return std::move(*polled);
   }
 
@@ -220,7 +212,6 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     has_joined_ = true;
     assigned_.insert(added.begin(), added.end());
     unverified_.insert(added.begin(), added.end());
-    for (const kafka::Partition& partition : added) deleted_topics_.erase(partition.topic);
     positions_.on_assigned(added);
     if (!is_reading_) static_cast<void>(consumer_->pause(added));
     if (has_usable_task() && !added.empty()) callback_result_ = blocking([&] { return task_->open(added); });
@@ -283,17 +274,10 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
   void on_topic_gone(const kafka::TopicEvent& event) {
-    const std::string& topic = event.partition.topic;
     progress_.erase(event.partition);
     if (assigned_.contains(event.partition)) unverified_.insert(event.partition);
     lag_at_ms_ = 0;
-    if (event.kind == kafka::TopicEvent::Kind::recreated) {
-      deleted_topics_.erase(topic);
-    } else if (config().common.list("topics").empty()) {
-      warn(event.text);  // a pattern needs no particular topic
-    } else {
-      deleted_topics_.insert(topic);
-    }
+    if (event.kind == kafka::TopicEvent::Kind::deleted) warn(event.text);
   }
 
   // -- Records --
@@ -423,15 +407,24 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   // -- Offsets --
 
-  // Otherwise retention of a final transaction marker would look like lost records.
-  void skip_markers() {
-    for (auto& [partition, progress] : progress_) {
-      if (!consumer_->lag(partition) || consumer_->topic_id(partition) != progress.topic_id) continue;
-      progress.next = std::max(progress.next, consumer_->position(partition).value_or(0));
+  // The group also commits where an idle partition starts, and what has no records: otherwise retention of a final
+  // transaction marker would look like a loss. No batch may be pending.
+  void follow_positions() {
+    for (const kafka::Partition& partition : assigned_) {
+      const std::string id = consumer_->topic_id(partition);
+      if (!positions_.is_verified(partition, id, Reading::idle) || !consumer_->lag(partition)) continue;
+      const std::int64_t offset = consumer_->position(partition).value_or(0);
+      if (offset == 0) continue;
+      Progress& progress = progress_.try_emplace(partition, id, offset, offset).first->second;
+      if (progress.topic_id.empty()) progress.topic_id = id;
+      if (progress.topic_id != id) continue;
+      progress.next = std::max(progress.next, offset);
+      if (progress.next != progress.committed) commit_later();
     }
   }
 
   TaskResult<> commit() {
+    if (!batch_.is_pending()) follow_positions();
     commit_at_ms_ = never;
     kafka::Offsets offsets;
     for (const auto& [partition, progress] : progress_) offsets[partition] = progress.next;
@@ -477,12 +470,13 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   // -- Lag --
 
-  // Returns when to call it again even without records.
+  // Also notices positions that moved without records. Returns when to call it again.
   std::int64_t update_lag() {
     const std::int64_t now = monotonic_ms();
     if (now < lag_at_ms_) return lag_at_ms_;
     lag_at_ms_ = now + lag_interval_ms;
     if (!has_joined_) return never;
+    follow_positions();
     std::int64_t lag = 0;
     for (const kafka::Partition& partition : assigned_) {
       const std::optional<std::int64_t> behind = consumer_->lag(partition);
@@ -517,7 +511,6 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   kafka::Partitions assigned_;
   kafka::Partitions unverified_;                   // of assigned_: not yet compared with the stored positions
   std::map<kafka::Partition, Progress> progress_;  // of assigned_, from their first record or seek
-  std::set<std::string> deleted_topics_;           // of the key `topics`
   Batch batch_;                                    // pending only with a task
   bool is_reading_ = false;                        // otherwise all of assigned_ is paused
   bool has_joined_ = false;

@@ -368,9 +368,14 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     if (!has_lost_records_ && (!pending_.empty() || is_in_transaction_)) {
       std::vector<SourceOffset> offsets;
       for (const auto& entry : pending_) offsets.push_back(entry.second);
-      if (is_transactional_ && !std::exchange(has_sent_offsets_, true)) HW_TRY(send_offsets(offsets));
+      // The records come first: an open transaction in the offset topic holds up all its readers.
       if (!producer_->flush(wait_step)) return false;
       HW_TRY(check_deliveries());
+      if (is_transactional_ && !std::exchange(has_sent_offsets_, true)) {
+        HW_TRY(send_offsets(offsets));
+        if (!producer_->flush(wait_step)) return false;
+        HW_TRY(check_deliveries());
+      }
       pending_.clear();
       HW_TRY(is_transactional_ ? commit_transaction(offsets) : store_offsets(offsets));
       ++counters_.commits;
