@@ -87,6 +87,19 @@ outsider: secret,user
         until(PATIENCE, "the error", lambda: "Keeping the previous users" in service.output)
         self.assertEqual(self.statuses(service, "/user", ("ann", "three")), [200])
 
+    def test_a_consoles_tail_ends_when_its_user_loses_the_role(self):
+        users = self.write("roles", "ann: one,admin\n")
+        console = self.platform.start("console", {"highwater.login.password.file": users, "authentication.roles": "admin"})
+        self.assertEqual(console.as_user(("ann", "one")).post("/api/topics", {"name": "tailed"}).status, 200)
+        tail = self.enterContext(closing(console.connect()))
+        tail.request("POST", "/api/topics/tailed/tail", b"{}",
+                     {"Authorization": "Basic " + base64.b64encode(b"ann:one").decode(), "Content-Type": "application/json"})
+        stream = self.enterContext(tail.getresponse())
+        self.assertEqual(stream.status, 200)
+        self.write("roles", "ann: one,guest\n")
+        until(PATIENCE, "the end of the tail", lambda: not stream.readline())
+        self.assertEqual(self.statuses(console, "/api/topics", ("ann", "one")), [403])
+
     def test_a_file_that_cannot_be_used_stops_the_start(self):
         for text, words in (("ann: $apr1$salt$hunter2", "user ann: the hash is not"), ("ann: {SHA}hunter2", "user ann: the hash is not"),
                             ("ann: MD5:hunter2", "malformed"), ("ann:", "empty"), (None, "missing")):

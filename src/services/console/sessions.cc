@@ -105,7 +105,8 @@ std::function<bool()> Sessions::watch(const http::Request& request) {
     if (has_ended || io::read_monotonic() - checked_at < Duration::from_seconds(1)) return has_ended;
     const auto caller = identify(request);
     checked_at = io::read_monotonic();
-    return has_ended = !caller && (caller.error().status == 401 || caller.error().status == 502);
+    const int status = caller ? 200 : caller.error().status;
+    return has_ended = status == 401 || status == 403 || status == 502;
   };
 }
 
