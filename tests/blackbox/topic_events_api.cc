@@ -141,6 +141,18 @@ TEST_CASE("a stored position is checked, and a listener can halt the partition")
   CHECK(reader.next(Change::log_truncated).next == Position{new_id, 4});
 }
 
+TEST_CASE("the lag of an idle partition becomes known after each new assignment") {
+  const Partition partition{"idle", 0};
+  create("idle", "");
+  Reader reader(config());
+  for (int round = 0; round < 3; ++round) {
+    REQUIRE(reader.consumer.assign({partition}).has_value());
+    reader.until([&] { return reader.consumer.lag(partition) == 0; });
+  }
+  write("idle", "a");
+  CHECK(reader.read(1) == "a");
+}
+
 TEST_CASE("neither a commit nor a transaction carries an offset over to a recreated topic") {
   const Partition partition{"source", 0};
   create("source", "abc");

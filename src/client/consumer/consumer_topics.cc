@@ -56,9 +56,9 @@ io::Task<void> Consumer::topic_loop(TopicSelection selection) {
     failures = is_check_wanted_ || now() >= next_listing ? std::min(failures + 1, 64) : 0;
     const Instant due = std::min(now() + interval, next_listing);
     const Duration backoff = options_.fetch.backoff;
-    co_await reactor_->sleep_until(now() +
-                                   exponential_backoff(backoff, std::max(backoff, missing_topic_pause_max), failures));
+    const Instant earliest = now() + exponential_backoff(backoff, std::max(backoff, missing_topic_pause_max), failures);
     while (!is_check_wanted_ && now() < due) co_await check_wanted_.wait(due);
+    if (now() < earliest) co_await reactor_->sleep_until(earliest);
   }
 }
 

@@ -40,6 +40,13 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
   request.max_bytes = options_.max_bytes;
   request.rack_id = options_.rack;
   request.isolation_level = static_cast<std::int8_t>(options_.isolation);
+  // A session omits a partition whose end it has already told, but one that was assigned again does not know it.
+  const bool is_reassigned = std::ranges::any_of(session.members, [&](const auto& member) {
+    const auto state = assigned_.find(member.first);
+    return state != assigned_.end() && state->second.requested_offset == no_offset &&
+           source_of(member.first, state->second) == node;
+  });
+  if (is_reassigned) session = {.id = session.id, .channel = session.channel};  // epoch 0 replaces the session
   request.session_id = session.id;
   request.session_epoch = session.epoch;
   std::erase_if(session.members, [&](const auto& member) {
@@ -56,7 +63,7 @@ void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session
   std::vector<std::pair<const GroupPartition, PartitionState>*> ordered;
   ordered.reserve(assigned_.size());
   for (auto& each : assigned_) ordered.push_back(&each);
-  if (session.id == 0)
+  if (session.epoch == 0)
     std::ranges::sort(ordered, {}, [](const auto* each) { return std::tie(each->second.last_served, each->first); });
   for (auto* const each : ordered) {
     auto& [partition, state] = *each;

@@ -27,7 +27,12 @@ void GroupMember::subscribe(std::vector<std::string> topics) {
   resubscribed_ = true;
 }
 
-void GroupMember::step_after(Duration pause) { next_step_ = cluster_->reactor().now() + pause; }
+void GroupMember::step_after(Duration pause) {
+  // Members that share an event loop then send their heartbeats in one turn of it.
+  constexpr Duration grid = Duration::from_ms(500);
+  next_step_ = cluster_->reactor().now() + pause;
+  if (pause >= grid * 4) next_step_.nanoseconds -= next_step_.nanoseconds % grid.nanoseconds;
+}
 
 GroupChange GroupMember::fail(GroupError error) {
   const bool is_fatal = error.action == ErrorAction::fatal;

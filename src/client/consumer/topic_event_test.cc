@@ -540,6 +540,22 @@ TEST_CASE("an idle consumer sends few requests, and a seek or a resume interrupt
   CHECK_FALSE(test.consumer->transient_error().has_value());
 }
 
+TEST_CASE("the lag becomes known although a seek outdates the first response of a fetch session") {
+  CheckedReader test({});
+  bool is_first = true;
+  test.broker.server.on<messages::FetchRequest>([&](const messages::FetchRequest& request) {
+    messages::FetchResponse response = test.broker.fetch(request);
+    if (request.session_epoch > 0) response.responses.clear();  // nothing has changed
+    if (std::exchange(is_first, false)) CHECK(test.consumer->seek(test.first, 0).has_value());
+    test.broker.server.mute = Duration::from_ms(request.max_wait_ms);
+    response.session_id = 7;
+    return response;
+  });
+  CHECK(test.consumer->seek(test.first, 0).has_value());
+  test.run(1);
+  CHECK(test.consumer->buffer().lag(test.first) == 0);
+}
+
 TEST_CASE("a long poll does not grow if the application has tuned fetching") {
   for (const Properties& settings : {Properties{{"fetch.max.wait.ms", "500"}}, Properties{{"fetch.min.bytes", "2"}}}) {
     CheckedReader test({.settings = settings});
