@@ -44,9 +44,9 @@ Consumer::PollScope::PollScope(Consumer& consumer) : polls_(&consumer.polls_) {
   consumer.buffer_.mark_processed();
 }
 
-void Consumer::set_idle(bool is_idle) {
+void Consumer::end_idle() {
   polls_ += 2;  // the interval starts now
-  is_idle_ = is_idle;
+  is_idle_ = false;
 }
 
 io::Task<ConsumerEvent> Consumer::poll(RecordSink& sink, Instant deadline) {

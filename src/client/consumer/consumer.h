@@ -40,7 +40,7 @@ struct ConsumerOptions {
   std::size_t poll_records_max = 500;
   // How often to look for added partitions, if more often than the metadata expires.
   std::optional<Duration> topic_check_interval = {};
-  // Added to the heartbeat interval while the application has been idle since the last heartbeat: see set_idle().
+  // Added to the heartbeat interval while the application has been idle since the last heartbeat: see begin_idle().
   Duration idle_heartbeat_delay = {};
   bool exclude_internal_topics = true;  // from patterns
   // False forbids topic creation for all users of the cluster object, as does a subscription by pattern.
@@ -89,7 +89,8 @@ class Consumer final : private CommitQueue::Owner {
   // Sends the subscription and the assignors' user data again.
   void request_rebalance();
   // Without this, the default of each TopicEvent applies unreported.
-  void report_topic_events(bool reports) { reports_topic_events_ = reports; }
+  enum class Reporting : std::uint8_t { off, on };
+  void report_topic_events(Reporting reporting) { reports_topic_events_ = reporting == Reporting::on; }
 
   // Delivers records or returns an event, never both. Also returns when only positions advanced, and at the deadline.
   // Calling it marks the records and the event of the previous call as processed.
@@ -97,8 +98,8 @@ class Consumer final : private CommitQueue::Owner {
   // The error that is being retried at the moment.
   std::optional<ConsumerError> transient_error() const;
 
-  // The parts of poll(), for a caller on another thread. Only PollScope, set_idle() and buffer() may be used off the
-  // reactor.
+  // The parts of poll(), for a caller on another thread. Only PollScope, begin_idle(), end_idle() and buffer() may be
+  // used off the reactor.
   class PollScope {
    public:
     explicit PollScope(Consumer& consumer);
@@ -123,7 +124,8 @@ class Consumer final : private CommitQueue::Owner {
   };
   void decide(Decision decision);
   // While the application waits for on_ready(), it counts as polling.
-  void set_idle(bool is_idle);
+  void begin_idle() { is_idle_ = true; }
+  void end_idle();
 
   // These fail for a partition that is not assigned.
   // Without an id, the offset refers to the topic that the application last heard of.

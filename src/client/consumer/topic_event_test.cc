@@ -268,7 +268,7 @@ struct CheckedReader final : RecordSink {
     broker.server.cluster().disconnect();
     last.clear();
     consumer.emplace(broker.server.cluster(), options);
-    consumer->report_topic_events(scenario.listens);
+    consumer->report_topic_events(scenario.listens ? Consumer::Reporting::on : Consumer::Reporting::off);
     if (scenario.mode == Mode::assigned) return consumer->assign({first, second});
     consumer->subscribe({.topics = {"t"}});
   }
@@ -569,9 +569,9 @@ TEST_CASE("a member stays in its group while it waits to be called, and leaves i
   test.read_first_topic(1);
   int calls = 0;
   test.consumer->on_ready([&] {
-    if (++calls == 1) test.consumer->set_idle(false);
+    if (++calls == 1) test.consumer->end_idle();
   });
-  test.consumer->set_idle(true);
+  test.consumer->begin_idle();
   test.broker.heartbeats = 0;
   test.broker.server.run_for(Duration::from_seconds(100));
   CHECK(calls == 0);

@@ -145,7 +145,7 @@ void ConsumerBody::signal_ready() {
     trouble_ = std::move(trouble);
     is_ready_ = true;
     if (std::exchange(is_idle_, false)) {
-      core_->consumer.set_idle(false);
+      core_->consumer.end_idle();
       ready_();
     }
   }
@@ -157,24 +157,24 @@ void ConsumerBody::become_idle() {
   if (!ready_) return;
   if (is_ready_) return ready_();
   is_idle_ = true;
-  core_->consumer.set_idle(true);
+  core_->consumer.begin_idle();
 }
 
 void ConsumerBody::on_ready(std::function<void()> ready) {
   const std::shared_lock used(core_used_);
   const std::lock_guard lock(mutex_);
   std::swap(ready_, ready);
-  if (std::exchange(is_idle_, false) && core_ != nullptr) core_->consumer.set_idle(false);
+  if (std::exchange(is_idle_, false) && core_ != nullptr) core_->consumer.end_idle();
   if (ready_) ready_();
 }
 
 void ConsumerBody::on_topic_event(OnTopicEvent listener) {
-  const bool reports = listener != nullptr;
+  const auto reporting = listener ? client::Consumer::Reporting::on : client::Consumer::Reporting::off;
   {
     const std::lock_guard lock(mutex_);
     std::swap(topic_listener_, listener);
   }
-  call([reports](client::Consumer& consumer) { consumer.report_topic_events(reports); });
+  call([reporting](client::Consumer& consumer) { consumer.report_topic_events(reporting); });
 }
 
 std::optional<Error> ConsumerBody::trouble() {
@@ -248,7 +248,7 @@ Result<Records> ConsumerBody::poll_until(Instant deadline) {
     {
       const std::lock_guard lock(mutex_);
       is_ready_ = false;
-      if (std::exchange(is_idle_, false)) core_->consumer.set_idle(false);
+      if (std::exchange(is_idle_, false)) core_->consumer.end_idle();
     }
     run_commit_callbacks();
     const client::FetchBuffer::Drained drained = core_->consumer.buffer().drain(*records.memory_, records_max);
