@@ -239,6 +239,16 @@ class Owners(unittest.TestCase):
         for response in (self.team.get("/connectors/a.c"), self.team.put("/connectors/a.c/config", sink), self.team.delete("/connectors/a.c")):
             self.assertEqual(response.status, 403)
 
+    def test_a_right_on_every_group_opens_no_connector(self):
+        self.create(self.team, "a.private", self.sink("a.private", topics="a.in"))
+        user = self.platform.add_user("reader")
+        self.platform.allow("reader", "All", "--group", "*", "--topic", "reader.in")
+        eventually("the ACL", lambda: self.registry.as_user(user).get("/subjects/reader.in/versions").status == 404)
+        client = self.worker.as_user(user)
+        self.assertEqual(client.get("/connectors/a.private").status, 403)
+        self.assertNotIn("a.private", client.get("/connectors").text)
+        self.assertEqual(client.put("/connectors/own/config", self.sink("own", topics="reader.in")).status, 403)
+
     def test_a_connector_brings_its_own_login_to_the_registry(self):
         schema = ok(register(self.registry, "a.avro-value", record(n="int")))["id"]
         self.write("a.avro", struct.pack(">bib", 0, schema, 14))

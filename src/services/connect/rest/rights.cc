@@ -18,6 +18,14 @@ AclOperation name_operation(Use use) {
 
 std::string group_of(const std::string& name) { return "connect-" + name; }
 
+// No connector has the empty name. A right that covers it too was not granted for some connectors: it is on every
+// group, or comes from allow.everyone.if.no.acl.found.
+ApiResult<bool> has_blanket_right(const services::User& user, Use use) {
+  const auto allowed = user.may({name_operation(use), AclResource::group, group_of("")});
+  if (!allowed) return api_error(503, allowed.error().text);
+  return *allowed;
+}
+
 }  // namespace
 
 services::Permission cluster_permission(Use use) {
@@ -40,6 +48,8 @@ ApiResult<bool> has_cluster_right(const services::User& user, Use use) {
 }
 
 ApiResult<> require_name(const services::User& user, Use use, const std::string& name) {
+  HW_ASSIGN(const bool is_blanket, has_blanket_right(user, use));
+  if (is_blanket) return require(user, cluster_permission(use));
   ApiResult<> allowed = require(user, {name_operation(use), AclResource::group, group_of(name)});
   if (!allowed && allowed.error().status == 403)
     allowed.error().text += fmt::format(" {} on the cluster also allows it.", use == Use::read ? "DESCRIBE" : "ALTER");
@@ -70,6 +80,8 @@ bool may_change(const services::User& user, const std::string& name, const Conne
 ApiResult<Connectors> visible_connectors(const services::User& user, Connectors all) {
   HW_ASSIGN(const bool sees_all, has_cluster_right(user, Use::read));
   if (sees_all) return all;
+  HW_ASSIGN(const bool is_blanket, has_blanket_right(user, Use::read));
+  if (is_blanket) return Connectors{};
   std::erase_if(all, [](const auto& entry) { return !is_restricted(*entry.second); });
   std::vector<std::string> groups;
   for (const auto& entry : all) groups.push_back(group_of(entry.first));
