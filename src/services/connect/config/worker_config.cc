@@ -58,6 +58,8 @@ void read_cluster(WorkerConfig& config, services::Context& context) {
   config.member = context.client_config();
   config.member["group.id"] = config.group;
   config.member["session.timeout.ms"] = std::to_string(settings.integer("session.timeout.ms", 10'000, 1));
+  // A frozen coordinator must not keep all tasks stopped for longer. Joins have their own limit.
+  config.member.emplace("request.timeout.ms", config.member["session.timeout.ms"]);
   config.member["max.poll.interval.ms"] = std::to_string(settings.integer("rebalance.timeout.ms", 60'000, 1));
   config.rebalance_delay_ms = settings.integer("scheduled.rebalance.max.delay.ms", 300'000);
   const std::string mode = settings.choice("exactly.once.source.support", {"disabled", "preparing", "enabled"});
