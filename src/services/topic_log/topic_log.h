@@ -34,7 +34,8 @@ struct TopicLogOptions {
   std::optional<kafka::Runtime> runtime = {};  // nothing: the log opens one
   kafka::Milliseconds timeout{30'000};         // of each step of a call
 
-  // Called by the log's task, in the order of each partition. Of the log, it may only call send() and ready().
+  // Called by the log's task or a waiting caller, one record at a time, in the order of each partition. Of the log, it
+  // may only call send() and ready().
   std::function<void(const kafka::Received&)> on_record = {};
   // Optional. Called once, on any thread, if the topic is unsuitable, corrupt or was replaced. All later calls fail.
   std::function<void(const std::string& reason)> on_failure = {};
