@@ -46,7 +46,7 @@ class SupervisedJob {
       supervisor_.on_stopped();
     } else {
       REQUIRE(has_job_ == (action == Action::hold));
-      sleep(now);
+      skip_to_deadline(now);
     }
     check_status();
   }
@@ -103,7 +103,7 @@ class SupervisedJob {
     not_before_ms_ = has_failed_ ? 0 : now.wall.ms + std::max<std::int64_t>(80, error.retry_after.ms());
   }
 
-  void sleep(Now now) {
+  void skip_to_deadline(Now now) {
     const Instant deadline = supervisor_.deadline(now.instant);
     REQUIRE((deadline == Instant::never()) == (is_paused_ || has_failed_));
     if (deadline == Instant::never()) return;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -144,7 +145,7 @@ std::unexpected<kafka::Error> LogFollower::fail_as_replaced() {
   return fail(fmt::format("Topic {} was replaced or truncated while it was in use", options_.topic));
 }
 
-bool LogFollower::sleep(kafka::Milliseconds time) {
+bool LogFollower::pause(kafka::Milliseconds time) {
   const kafka::BlockingScope blocking;
   std::unique_lock lock(mutex_);
   return !changed_.wait_for(lock, time, [this] { return ended_.has_value(); });

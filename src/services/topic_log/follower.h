@@ -4,7 +4,6 @@
 #include <highwater/runtime.h>
 
 #include <atomic>
-#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
@@ -46,7 +45,7 @@ class LogFollower {
   kafka::Result<kafka::Offsets> end_offsets();
   kafka::Result<void> wait_for(const kafka::Offsets& ends, Clock::time_point deadline);
   // Returns false if the log has ended.
-  bool sleep(kafka::Milliseconds time);
+  bool pause(kafka::Milliseconds time);
 
  private:
   LogFollower(const TopicLogOptions& options, Logger log, kafka::Admin admin, kafka::Consumer end_reader);

@@ -73,7 +73,7 @@ kafka::Result<void> TopicLog::create() {
     HW_ASSIGN(const bool found, follower.discover());
     if (found) return {};
     if (is_created) {
-      follower.sleep(10ms);  // brokers learn of it later than the controller
+      follower.pause(10ms);  // brokers learn of it later than the controller
     } else {
       HW_TRY(create_log_topic(follower.admin(), state_->options, state_->log));
     }
@@ -90,7 +90,7 @@ kafka::Result<void> TopicLog::read_to_end(kafka::Milliseconds limit) {
   for (;;) {
     const auto ends = follower.end_offsets();
     if (ends) return follower.wait_for(*ends, deadline);
-    if (!ends.error().is_transient() || Clock::now() >= deadline || !follower.sleep(100ms))
+    if (!ends.error().is_transient() || Clock::now() >= deadline || !follower.pause(100ms))
       return std::unexpected(ends.error());
   }
 }
