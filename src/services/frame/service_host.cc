@@ -81,7 +81,9 @@ class RunningService final : public ServiceHost, private Context {
         if (providers->uses(key)) settings_.find(key);
     client_config_ = read_kafka_config(settings_, {{"bootstrap.servers", "localhost:9092"}}, spec_.client_prefixes);
     peer_options_ = {tls_ ? tls_->as_client() : http::ClientTls{}, authorization_from_sasl(client_config_)};
-    auto probe = ClusterProbe::open(client_config_, runtime());
+    kafka::Config impatient = client_config_;
+    impatient.emplace("request.timeout.ms", "5000");
+    auto probe = ClusterProbe::open(impatient, runtime());
     if (!probe) return settings_.reject("Kafka client", probe.error().text);
     probe_ = std::move(*probe);
     LoginSettings login = LoginSettings::read(settings_, client_config_);
@@ -144,7 +146,10 @@ class RunningService final : public ServiceHost, private Context {
   }
 
   http::Response readiness() {
-    if (const auto reached = probe_->ping(); !reached) return http::Response::text(503, reached.error().text + "\n");
+    auto reached = probe_->ping();
+    // A broker that hangs says nothing about the others, and the next call goes to one of them.
+    if (!reached && reached.error().kind == kafka::Error::Kind::timed_out) reached = probe_->ping();
+    if (!reached) return http::Response::text(503, reached.error().text + "\n");
     const auto ready = service_->ready();
     return ready ? http::Response::text(200, "ok\n") : http::Response::text(503, ready.error().text + "\n");
   }
