@@ -120,6 +120,7 @@ TEST_CASE("a reader reports a deleted topic, and applies nothing from a longer s
   wait_until([&] { return !old->health(); });
   CHECK(old->health().error().text.contains("was deleted"));
   CHECK(old->ready());
+  CHECK(old->read_to_end().error().text.contains("was deleted"));
   Instance successor({.topic = "succeeded"});
   REQUIRE(successor->write(std::array<LogRecord, 3>{{{"x", "v"}, {"y", "v"}, {"z", "v"}}}));
   wait_until([&] { return !old->ready(); });

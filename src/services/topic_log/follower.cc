@@ -184,6 +184,14 @@ kafka::Result<void> LogFollower::verify_topic() {
 
 kafka::Result<kafka::Offsets> LogFollower::end_offsets() {
   HW_ASSIGN(const bool found, discover());
+  std::unique_lock lock(mutex_);
+  const bool is_deleted = is_deleted_;
+  lock.unlock();
+  if (is_deleted && !verify_topic()) {
+    HW_TRY(is_open());
+    return std::unexpected(kafka::Error{
+        .kind = Kind::damaged, .text = fmt::format("Topic {} was deleted while it was in use", options_.topic)});
+  }
   return found ? end_reader_.offsets_for(partitions(), kafka::latest) : kafka::Offsets{};
 }
 
