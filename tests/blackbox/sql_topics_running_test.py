@@ -13,7 +13,7 @@ class WhileRunning(TopicsTest):
         self.start()
         self.ksql(stream("gone", 1))
         queries = self.three_queries("gone", {"processing.guarantee": "exactly_once_v2"})
-        self.produce("gone", 6)
+        self.insert("gone", [("a", 1)] * 6)  # the server's producer must not bring the topic back
         self.assert_counts("gone", 6)
         eventually("the commits", lambda: all(self.has_committed(query, 6) for query in queries))
         self.topic("--delete", "gone")

@@ -53,6 +53,8 @@ kafka::Record as_record(const InsertedRecord& record) {
 
 SqlResult<ClientsPtr> Clients::open(kafka::Config config, const kafka::Runtime& runtime) {
   config.insert({{"default.api.timeout.ms", "15000"}, {"max.block.ms", "15000"}, {"linger.ms", "1"}});
+  // Otherwise a producer's periodic metadata request recreates a deleted topic.
+  config["allow.auto.create.topics"] = "false";
   auto admin = kafka::Admin::open(config, runtime);
   if (!admin) return cluster_error("Cannot create a client", admin.error());
   return std::make_shared<Clients>(std::move(config), runtime, std::move(*admin));
@@ -99,7 +101,6 @@ SqlResult<kafka::Consumer> Clients::open_consumer() const {
   kafka::Config own = config_;
   own.insert({{"isolation.level", "read_committed"},
               {"auto.offset.reset", "earliest"},
-              {"allow.auto.create.topics", "false"},
               {"fetch.max.bytes", "2097152"},
               {"max.poll.records", "5000"}});
   auto consumer = kafka::Consumer::open(own, runtime_);
