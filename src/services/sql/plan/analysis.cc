@@ -43,6 +43,9 @@ SqlResult<void> check_window(const WindowClause& window) {
 SqlResult<void> check_clauses(const Query& query, SourceKind input, QueryUse use) {
   const Position at = query.from.position;
   if (query.limit && use == QueryUse::persistent) return invalid("A persistent query cannot have a LIMIT.", at);
+  if (!query.order_by.empty() && (use == QueryUse::persistent || query.emit != Emit::none))
+    return invalid("Only a pull query can have ORDER BY, because other results never end.",
+                   query.order_by[0].expr->position);
   if (query.emit == Emit::final && !query.window) return invalid("EMIT FINAL needs a windowed aggregation.", at);
   if (query.having && query.group_by.empty()) return invalid("HAVING needs a GROUP BY clause.", query.having->position);
   if (!query.partition_by.empty() && (input == SourceKind::table || !query.group_by.empty())) {

@@ -204,6 +204,11 @@ std::string to_sql(const Query& query) {
   if (!query.group_by.empty()) out += "\nGROUP BY " + list_sql(query.group_by);
   if (!query.partition_by.empty()) out += "\nPARTITION BY " + list_sql(query.partition_by);
   if (query.having) out += "\nHAVING " + to_sql(*query.having);
+  for (const SortItem& item : query.order_by) {
+    out += (&item == query.order_by.data() ? "\nORDER BY " : ", ") + to_sql(*item.expr);
+    if (item.descends) out += " DESC";
+    if (item.nulls_first != item.descends) out += item.nulls_first ? " NULLS FIRST" : " NULLS LAST";
+  }
   if (query.emit != Emit::none) out += query.emit == Emit::final ? "\nEMIT FINAL" : "\nEMIT CHANGES";
   if (query.limit) out += "\nLIMIT " + std::to_string(*query.limit);
   return out;

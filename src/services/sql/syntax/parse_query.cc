@@ -8,6 +8,7 @@ constexpr std::int64_t max_duration_ms = std::int64_t{1} << 56;
 
 std::string read_alias(TokenCursor& in) {
   if (in.accept("AS")) return in.identifier();
+  if (in.peek().is("ORDER") && in.peek(1).is("BY")) return "";
   return in.at_identifier() && !in.peek().is("EMIT") && !in.peek().is("PARTITION") ? in.identifier() : "";
 }
 
@@ -109,6 +110,21 @@ std::vector<ExprPtr> read_key_expressions(TokenCursor& in) {
   return expressions;
 }
 
+std::vector<SortItem> read_order_by(TokenCursor& in) {
+  std::vector<SortItem> items;
+  if (!in.accept("ORDER", "BY")) return items;
+  do {
+    SortItem item{.expr = read_expression(in)};
+    item.nulls_first = item.descends = !in.accept("ASC") && in.accept("DESC");
+    if (in.accept("NULLS")) {
+      item.nulls_first = in.accept("FIRST");
+      if (!item.nulls_first) in.expect("LAST");
+    }
+    items.push_back(std::move(item));
+  } while (in.accept(","));
+  return items;
+}
+
 Emit read_emit(TokenCursor& in) {
   if (!in.accept("EMIT")) return Emit::none;
   if (in.accept("CHANGES")) return Emit::changes;
@@ -159,7 +175,9 @@ Query read_query(TokenCursor& in) {
   if (in.accept("GROUP", "BY")) query.group_by = read_key_expressions(in);
   if (in.accept("PARTITION", "BY")) query.partition_by = read_key_expressions(in);
   if (in.accept("HAVING")) query.having = read_expression(in);
+  query.order_by = read_order_by(in);
   query.emit = read_emit(in);
+  if (query.order_by.empty()) query.order_by = read_order_by(in);  // after EMIT: the analysis explains the refusal
   if (in.accept("LIMIT")) query.limit = in.integer();
   return query;
 }

@@ -71,9 +71,15 @@ TEST_CASE("a syntax error has line, column and the nearest keyword") {
   CHECK(outcome("SELECT 'é', 'a") == "line 1:13: This quote is never closed.");
 }
 
+TEST_CASE("ORDER BY has a direction and a place for nulls, and ORDER is still a name") {
+  const auto query = [](const char* text) { return to_sql(*parse_statement({text}).value().query); };
+  CHECK(
+      query("SELECT * FROM s ORDER BY 1 ASC NULLS LAST, 2 DESC NULLS FIRST, 3 NULLS FIRST, 4 DESC NULLS LAST LIMIT 5;")
+          .ends_with("\nORDER BY 1, 2 DESC, 3 NULLS FIRST, 4 DESC NULLS LAST\nLIMIT 5"));
+  CHECK(query("SELECT a order FROM s order;") == query("SELECT a AS order FROM s AS order;"));
+}
+
 TEST_CASE("an error explains the syntax of other dialects") {
-  CHECK(outcome("SELECT * FROM s ORDER BY a;").ends_with("ORDER BY is not supported."));
-  CHECK(outcome("SELECT * FROM s WHERE b ORDER BY a;").ends_with("ORDER BY is not supported."));
   CHECK(outcome("SELECT COUNT(DISTINCT a) FROM s;").contains("COUNT_DISTINCT"));
   CHECK(outcome("UPDATE t SET a = 1;").contains("Records cannot be changed"));
   CHECK(outcome("INSERT INTO s VALUES (1), (2);").ends_with("one INSERT per row."));

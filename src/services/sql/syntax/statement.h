@@ -55,6 +55,13 @@ struct WindowClause {
   Position position;
 };
 
+// An item of ORDER BY. By default NULL counts as greater than every value, as in PostgreSQL.
+struct SortItem {
+  ExprPtr expr;
+  bool descends = false;
+  bool nulls_first = false;
+};
+
 // A SELECT statement with Emit::none is a pull query.
 struct Query {
   std::vector<SelectItem> select;
@@ -65,6 +72,7 @@ struct Query {
   std::vector<ExprPtr> group_by;
   std::vector<ExprPtr> partition_by;
   ExprPtr having;
+  std::vector<SortItem> order_by;
   Emit emit = Emit::none;
   std::optional<std::int64_t> limit;
 };

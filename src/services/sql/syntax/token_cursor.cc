@@ -25,8 +25,6 @@ std::string keyword_hint(const Token& token, std::span<const std::string_view> c
 
 // For syntax that other SQL dialects have, and for quotes from a word processor.
 std::string_view dialect_hint(const Token& first, const Token* previous, const Token& token, const Token& next) {
-  const bool follows_order = previous != nullptr && previous->is("ORDER");
-  if ((follows_order && token.is("BY")) || (token.is("ORDER") && next.is("BY"))) return " ORDER BY is not supported.";
   if (token.is("DISTINCT")) return " Use GROUP BY or COUNT_DISTINCT instead of DISTINCT.";
   if (previous == nullptr && (token.is("UPDATE") || token.is("DELETE")))
     return " Records cannot be changed. To replace a row of a table, INSERT one with the same key.";
