@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/nearest_word.h"
+#include "foundation/base/check.h"
 #include "foundation/base/whole_number.h"
 #include "http/message.h"
 
@@ -33,23 +33,43 @@ Result<std::string> normalize_value(const ConfigKey& key, std::string_view given
   return std::string(text.empty() ? given : text);
 }
 
+const ConfigKey* find_key(std::span<const ConfigKey> keys, std::string_view name) {
+  const auto key = std::ranges::find_if(keys, [&](const ConfigKey& known) { return known.matches(name); });
+  return key == keys.end() ? nullptr : &*key;
+}
+
 }  // namespace
+
+void add_unused_keys(std::vector<ConfigKey>& keys, std::initializer_list<std::string_view> names,
+                     std::string_view why) {
+  for (const std::string_view name : names) keys.push_back({name, KeyType::unused, unset, why});
+}
+
+void add_refused_keys(std::vector<ConfigKey>& keys, std::initializer_list<std::string_view> names,
+                      std::string_view instead) {
+  for (const std::string_view name : names) keys.push_back(refused_key(name, instead));
+}
 
 Config::Config(std::span<const ConfigKey> keys, const Properties& given, std::string prefix)
     : prefix_(std::move(prefix)) {
   for (const auto& [name, value] : given) {
-    const auto key = std::ranges::find_if(keys, [&](const ConfigKey& known) { return known.matches(name); });
-    if (key != keys.end()) {
+    const ConfigKey* key = find_key(keys, name);
+    if (key == nullptr) {
+      unknown_keys_.push_back(prefix_ + name);
+    } else if (key->type != KeyType::older) {
       set(*key, name, value);
-      continue;
+    } else if (const std::string current(key->documentation); given.contains(current) || has(current)) {
+      if (trim(value) != (has(current) ? text(current) : trimmed_value(given, current)))
+        warn(name, fmt::format("has no effect, because {} is set", full_name(current)));
+    } else {
+      const ConfigKey* current_key = find_key(keys, current);
+      HW_CHECK(current_key != nullptr);
+      older_names_[current] = name;
+      set(*current_key, current, value);
     }
-    NearestWord nearest(name);
-    for (const ConfigKey& known : keys) nearest.offer(known.name);
-    std::string& error = errors_[prefix_ + name] = fmt::format("Unsupported configuration \"{}{}\".", prefix_, name);
-    if (!nearest.found().empty()) error += fmt::format(" Did you mean \"{}{}\"?", prefix_, nearest.found());
   }
   for (const ConfigKey& key : keys) {
-    if (has(key.name) || key.default_value == unset) continue;
+    if (has(key.name) || key.default_value == unset || errors_.contains(full_name(key.name))) continue;
     const std::string name = prefix_ + std::string(key.name);
     if (key.default_value == &required[0]) {
       errors_.emplace(name, fmt::format("Missing required configuration \"{}\" which has no default value.", name));
@@ -60,12 +80,27 @@ Config::Config(std::span<const ConfigKey> keys, const Properties& given, std::st
 }
 
 void Config::set(const ConfigKey& key, const std::string& name, std::string_view value) {
-  if (auto normalized = normalize_value(key, value)) {
+  if (key.type == KeyType::refused && trim(value).empty()) return;
+  if (key.type == KeyType::unused)
+    warn(name, fmt::format("has no effect{}{}", key.documentation.empty() ? "" : ". ", key.documentation));
+  auto normalized = normalize_value(key, value);
+  if (key.type == KeyType::refused && (key.choices.empty() || !normalized)) {
+    // Without the value, which may be a secret.
+    const std::string supported = key.choices.empty()
+                                      ? "It is not supported"
+                                      : fmt::format("Only {} is supported", replace_all(key.choices, ",", " or "));
+    reject(name, fmt::format("{}. {}", supported, key.documentation));
+  } else if (normalized) {
     values_[name] = std::move(*normalized);
   } else {
-    errors_[prefix_ + name] =
-        fmt::format("Invalid value {} for configuration {}{}: {}", value, prefix_, name, normalized.error().text);
+    errors_[full_name(name)] =
+        fmt::format("Invalid value {} for configuration {}: {}", value, full_name(name), normalized.error().text);
   }
+}
+
+std::string Config::full_name(std::string_view key) const {
+  const auto older = older_names_.find(key);
+  return prefix_ + (older == older_names_.end() ? std::string(key) : older->second);
 }
 
 const std::string& Config::text(std::string_view key) const {
@@ -82,8 +117,13 @@ std::vector<std::string> Config::list(std::string_view key) const {
 }
 
 void Config::reject(std::string_view key, std::string_view reason) {
-  const std::string name = prefix_ + std::string(key);
+  const std::string name = full_name(key);
   errors_.emplace(name, fmt::format("Invalid value for configuration {}: {}", name, reason));
+}
+
+void Config::warn(std::string_view key, std::string_view text) {
+  const std::string name = full_name(key);
+  warnings_.emplace(name, fmt::format("The setting {} {}", name, text));
 }
 
 Properties take_prefix(Properties& properties, std::string_view prefix) {

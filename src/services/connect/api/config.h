@@ -1,7 +1,10 @@
-// The keys of a connector, converter or transform, and their validated values.
+// The keys of a connector, converter or transform, and their validated values. A class lists every key of the Java
+// class that can change data or security: as a key that acts, an older_key() or a refused_key(). Any other key gets a
+// warning.
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <span>
 #include <string>
@@ -20,7 +23,9 @@ enum class KeyType : std::uint8_t {
   int32,
   int64,
   list,
-  unused,  // has no meaning here, such as a licence; accepted with a warning
+  unused,   // cannot change data or security, such as a licence; accepted with a warning
+  older,    // see older_key()
+  refused,  // see refused_key()
 };
 
 // Values of ConfigKey::default_value.
@@ -37,15 +42,35 @@ struct ConfigKey {
   std::int64_t max = INT64_MAX;
 
   bool matches(std::string_view key) const { return name.ends_with('.') ? key.starts_with(name) : key == name; }
+  bool acts() const { return type < KeyType::unused; }
 };
 
-// The first error of each key.
+// Another spelling of the key `current`, which the Config then has. If both are given, `current` applies.
+constexpr ConfigKey older_key(std::string_view name, std::string_view current) {
+  return {name, KeyType::older, unset, current};
+}
+
+// A feature that is missing and would change the result. `instead` says what to use. An empty value is accepted, and so
+// are the `harmless` ones, separated by commas, which ask for what happens anyway.
+constexpr ConfigKey refused_key(std::string_view name, std::string_view instead, std::string_view harmless = {}) {
+  return {name, KeyType::refused, unset, instead, harmless};
+}
+
+// Several keys with one explanation.
+void add_unused_keys(std::vector<ConfigKey>& keys, std::initializer_list<std::string_view> names, std::string_view why);
+void add_refused_keys(std::vector<ConfigKey>& keys, std::initializer_list<std::string_view> names,
+                      std::string_view instead);
+
+// In a validation response, the group of the keys with warnings.
+inline constexpr std::string_view warnings_group = "Warnings";
+
+// The first error, or the first warning, of each key.
 using ConfigErrors = std::map<std::string, std::string>;
 
 class Config {
  public:
   Config() = default;
-  // Unknown keys are errors. `prefix` precedes the keys in errors, as in "transforms.mask.".
+  // The first of `keys` that matches applies. `prefix` precedes the keys in messages, as in "transforms.mask.".
   Config(std::span<const ConfigKey> keys, const Properties& given, std::string prefix = {});
 
   // Whether the key is given or has a default. Otherwise it reads as empty, 0 or false.
@@ -59,14 +84,23 @@ class Config {
 
   // Records "Invalid value for configuration KEY: REASON".
   void reject(std::string_view key, std::string_view reason);
+  // Records "The setting KEY TEXT", as in warn("a", "has no effect without b").
+  void warn(std::string_view key, std::string_view text);
   const ConfigErrors& errors() const { return errors_; }
+  const ConfigErrors& warnings() const { return warnings_; }
+  // The given keys that match none, with the prefix.
+  const std::vector<std::string>& unknown_keys() const { return unknown_keys_; }
 
  private:
   void set(const ConfigKey& key, const std::string& name, std::string_view value);
+  // With the prefix, and spelled as it was given.
+  std::string full_name(std::string_view key) const;
 
   std::string prefix_;
   Properties values_;
-  ConfigErrors errors_;
+  Properties older_names_;  // by current name, of the values that were given under an older one
+  ConfigErrors errors_, warnings_;
+  std::vector<std::string> unknown_keys_;
 };
 
 // Removes the keys with the prefix, and returns them without it.

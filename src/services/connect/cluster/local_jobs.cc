@@ -104,7 +104,7 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   job->failure = config->error_text();
   job->target = state.target;
   if (!id.is_task()) {
-    for (const std::string& warning : config->warnings) log_.warn("Connector {}: {}", id.connector, warning);
+    for (const auto& entry : config->warnings) log_.warn("Connector {}: {}", id.connector, entry.second);
     if (!job->failure.empty()) log_.error("Connector {} cannot run: {}", id.connector, job->failure);
   }
   if (!id.is_task() || !job->failure.empty()) return job;

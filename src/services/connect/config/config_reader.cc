@@ -16,6 +16,7 @@ namespace highwater::connect {
 namespace {
 
 constexpr std::size_t max_aliases = 200;
+constexpr std::size_t max_unknown_keys = 200;
 
 // Such values become parts of keys and identifiers, which responses show.
 bool is_shown_as_name(std::string_view key) {
@@ -60,7 +61,7 @@ std::string unknown_class(const std::vector<Class>& classes, const std::string& 
 }  // namespace
 
 ConfigReader::ConfigReader(Properties given, const WorkerConfig& worker, ConnectorConfig& out)
-    : rest_(std::move(given)), worker_(worker), out_(out) {
+    : given_(given), rest_(std::move(given)), worker_(worker), out_(out) {
   out.secrets = worker.secrets;
   if (const auto marker = rest_.extract(std::string(restricted_key))) {
     out.is_restricted = true;
@@ -87,36 +88,47 @@ void ConfigReader::reject(const std::string& key, std::string_view reason) {
   out_.errors.emplace(key, fmt::format("Invalid value for configuration {}: {}", key, reason));
 }
 
-void ConfigReader::add_errors(const Config& config) {
+void ConfigReader::warn(const std::string& key, std::string_view text) {
+  out_.warnings.emplace(key, fmt::format("The setting {} {}", key, text));
+}
+
+void ConfigReader::collect(const Config& config) {
   out_.errors.insert(config.errors().begin(), config.errors().end());
+  out_.warnings.insert(config.warnings().begin(), config.warnings().end());
+  unknown_.insert(config.unknown_keys().begin(), config.unknown_keys().end());
+}
+
+void ConfigReader::finish() {
+  known_.add("", {restricted_key});
+  if (unknown_.size() > max_unknown_keys) {
+    reject(*unknown_.begin(), fmt::format("It is one of more than {} unknown keys", max_unknown_keys));
+    unknown_.clear();
+  }
+  for (const std::string& key : unknown_) {
+    KnownKeys::Finding finding = known_.judge(key, given_);
+    (finding.is_error ? out_.errors : out_.warnings).emplace(key, std::move(finding.message));
+  }
+  for (ConfigErrors* messages : {&out_.errors, &out_.warnings})
+    for (auto& entry : *messages) entry.second = out_.secrets.redact(entry.second);
 }
 
 Config ConfigReader::read(std::span<const ConfigKey> keys, const Properties& given, const std::string& prefix,
                           std::string_view group) {
   Config config(keys, given, prefix);
-  for (const ConfigKey& key : keys)
-    if (key.type != KeyType::unused && !key.name.ends_with('.'))
+  for (const ConfigKey& key : keys) {
+    known_.add(prefix, key);
+    if (key.acts() && !key.name.ends_with('.'))
       out_.keys.push_back({prefix + std::string(key.name), std::string(group), key});
-  for (const auto& [name, value] : given) {
+  }
+  for (const auto& [name, value] : config.values()) {
     const auto key = std::ranges::find_if(keys, [&](const ConfigKey& known) { return known.matches(name); });
-    if (key == keys.end()) continue;
+    if (key->default_value != unset && value == key->default_value) continue;
     if (key->type == KeyType::password) out_.secrets.add(value);
     if (key->type != KeyType::path || trim(value).empty()) continue;
-    if (const auto path = out_.files.resolve(config.text(name)); !path) config.reject(name, path.error().text);
+    if (const auto path = out_.files.resolve(value); !path) config.reject(name, path.error().text);
   }
-  warn_about_unused(keys, given, prefix);
-  add_errors(config);
+  collect(config);
   return config;
-}
-
-void ConfigReader::warn_about_unused(std::span<const ConfigKey> keys, const Properties& given,
-                                     const std::string& prefix) {
-  for (const auto& entry : given) {
-    const auto key = std::ranges::find_if(keys, [&](const ConfigKey& known) { return known.matches(entry.first); });
-    if (key == keys.end() || key->type != KeyType::unused) continue;
-    out_.warnings.push_back(fmt::format("The setting {}{} has no effect{}{}", prefix, entry.first,
-                                        key->documentation.empty() ? "" : ". ", key->documentation));
-  }
 }
 
 Config ConfigReader::take(std::span<const ConfigKey> keys, const std::string& prefix, std::string_view group) {
@@ -138,9 +150,7 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   std::string name(trim(out_.common.text(key)));
   const bool is_inherited = name.empty();
   if (is_inherited) {
-    for (const auto& entry : given)
-      out_.warnings.push_back(
-          fmt::format("The setting {}{} has no effect unless the connector also sets {}", prefix, entry.first, key));
+    for (const auto& entry : given) warn(prefix + entry.first, "has no effect unless the connector also sets " + key);
     Properties defaults = worker_.converters;
     name = defaults[key];
     given = take_prefix(defaults, prefix);
@@ -151,12 +161,12 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
     reject(key, type == nullptr ? unknown_class(converter_classes(), name) : name + " cannot be used here");
     return {};
   }
-  if (given.erase("plugin.version") > 0)
-    out_.warnings.push_back(fmt::format("The setting {}plugin.version has no effect", prefix));
+  if (given.erase("plugin.version") > 0) warn(prefix + "plugin.version", "has no effect");
   const std::size_t described = out_.keys.size();
   // The operator's own paths need no permission, and its settings are reported once, at the start.
   if (!is_inherited) read(type->keys, given, prefix, "");
-  if (out_.type == nullptr) warn_about_unused(type->keys, given, prefix);
+  if (out_.type == nullptr)
+    for (const ConfigKey& known : type->keys) known_.add(prefix, known);
   out_.keys.resize(described);
   const std::string_view url = trimmed_value(given, "schema.registry.url");
   Properties registry = worker_.registry;
@@ -170,7 +180,11 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   const auto next_error = out_.errors.lower_bound(prefix);
   if (config.errors().empty() && (next_error == out_.errors.end() || !next_error->first.starts_with(prefix)))
     type->create(config, role);
-  add_errors(config);
+  if (is_inherited && out_.type != nullptr) {
+    out_.errors.insert(config.errors().begin(), config.errors().end());
+  } else {
+    collect(config);
+  }
   return {type, std::move(config)};
 }
 
@@ -231,7 +245,7 @@ PluginConfig<Class> ConfigReader::read_step(const std::vector<Class>& classes, c
   // Unknown keys stay in rest(): they may belong to an alias that begins like this one.
   Config config = take(type->keys, prefix, group);
   if (config.errors().empty()) type->create(config);
-  add_errors(config);
+  collect(config);
   return {type, std::move(config)};
 }
 
@@ -293,8 +307,7 @@ void ConfigReader::read_topic_rules() {
   out_.topic_rules.push_back({.include = {*Regex::compile(".*")}, .topic = std::move(fallback.topic)});
   if (worker_.creates_topics) return;
   out_.topic_rules.clear();
-  out_.warnings.emplace_back(
-      "The settings topic.creation.* have no effect with the worker's topic.creation.enable=false");
+  warn("topic.creation.*", "has no effect with the worker's topic.creation.enable=false");
 }
 
 kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Config base) {

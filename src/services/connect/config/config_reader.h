@@ -1,12 +1,14 @@
 // Takes the parts out of a connector's properties, one prefix at a time, and collects errors, warnings and secrets.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "services/connect/config/connector_config.h"
+#include "services/connect/config/unknown_keys.h"
 
 namespace highwater::connect {
 
@@ -21,8 +23,13 @@ class ConfigReader {
               std::string_view group);
   // The same for those of `keys` that are in rest().
   Config take(std::span<const ConfigKey> keys, const std::string& prefix, std::string_view group);
-  void add_errors(const Config& config);
+  // Adds its errors, warnings and unknown keys.
+  void collect(const Config& config);
   void reject(const std::string& key, std::string_view reason);
+  void warn(const std::string& key, std::string_view text);
+  void add_unknown(std::string key) { unknown_.insert(std::move(key)); }
+  // After the last part: judges the unknown keys, and removes secrets from all messages.
+  void finish();
 
   // `key` is key.converter, value.converter or header.converter.
   PluginConfig<ConverterClass> read_converter(const std::string& key, ConverterRole role);
@@ -34,13 +41,15 @@ class ConfigReader {
  private:
   void inherit_sasl_login(Properties& converter, const std::string& prefix, kafka::Config login);
   kafka::Config worker_login() const;
-  void warn_about_unused(std::span<const ConfigKey> keys, const Properties& given, const std::string& prefix);
   std::vector<std::string> aliases(const std::string& key);
   template <class Class>
   PluginConfig<Class> read_step(const std::vector<Class>& classes, const std::string& prefix, std::string_view group);
   TopicRule read_topic_rule(const std::string& name, TopicRule rule);
 
+  const Properties given_;
   Properties rest_;
+  KnownKeys known_;
+  std::set<std::string> unknown_;
   const WorkerConfig& worker_;
   ConnectorConfig& out_;
 };

@@ -82,7 +82,7 @@ void check_source(ConnectorConfig& config, const WorkerConfig& worker) {
 // Apache's runtime accepts these too, so they are not errors.
 void warn_about_unused_boundary(ConnectorConfig& config, const WorkerConfig& worker, bool has_boundary) {
   const auto warn = [&](std::string_view key, std::string_view needed) {
-    config.warnings.push_back(fmt::format("The setting {} has no effect without {}", key, needed));
+    config.common.warn(key, fmt::format("has no effect without {}", needed));
   };
   constexpr std::string_view support = "the worker's exactly.once.source.support=enabled";
   const bool is_transactional = worker.exactly_once == ExactlyOnce::enabled;
@@ -92,17 +92,15 @@ void warn_about_unused_boundary(ConnectorConfig& config, const WorkerConfig& wor
     warn("transaction.boundary.interval.ms", is_transactional ? "transaction.boundary=interval" : support);
 }
 
-// What remains under these prefixes is no key of the connector, so the message should not suggest one.
-void reject_unused_steps(ConfigReader& reader, ConnectorConfig& config) {
+void report_unused_steps(ConfigReader& reader, ConnectorConfig& config) {
   for (const std::string list : {"transforms", "predicates"}) {
     const std::vector<std::string> aliases = config.common.list(list);
     for (const auto& [key, value] : take_prefix(reader.rest(), list + ".")) {
       const std::string name = fmt::format("{}.{}", list, key);
       if (std::ranges::any_of(aliases, [&](const std::string& alias) { return key.starts_with(alias + "."); })) {
-        config.errors.emplace(name, fmt::format("Unsupported configuration \"{}\".", name));
+        reader.add_unknown(name);
       } else {
-        config.warnings.push_back(
-            fmt::format("The setting {} has no effect, because {} does not list its alias", name, list));
+        reader.warn(name, fmt::format("has no effect, because {} does not list its alias", list));
       }
     }
   }
@@ -129,7 +127,7 @@ void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfi
   check_name(config.common);
   read_converters(reader, config);
   reader.read_transforms();
-  reject_unused_steps(reader, config);
+  report_unused_steps(reader, config);
   config.producer = reader.read_overrides("producer", worker.producer);
   config.consumer = reader.read_overrides("consumer", worker.consumer);
   config.admin = reader.read_overrides("admin", worker.admin);
@@ -141,16 +139,12 @@ void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfi
     warn_about_unused_boundary(config, worker, has_boundary);
     reader.read_topic_rules();
   }
-  reader.add_errors(config.common);
+  reader.collect(config.common);
   config.own = reader.read(config.type->keys, reader.rest(), "", "Connector");
   if (!config.type->is_sink()) check_topic(config.own, "topic", config.own.text("topic"));
   if (config.own.errors().empty() && config.type->validate != nullptr) config.type->validate(config.own);
   if (config.is_restricted) withhold_worker_identity(config);
-  // A misspelled key may also be one of the worker's.
-  const Config as_common(common_keys, reader.rest());
-  for (const auto& [key, error] : as_common.errors())
-    if (config.errors.contains(key) && error.starts_with(config.errors[key])) config.errors[key] = error;
-  reader.add_errors(config.own);
+  reader.collect(config.own);
 }
 
 }  // namespace
@@ -175,7 +169,7 @@ ConnectorConfig parse_connector_config(const Properties& given, const WorkerConf
     config.errors["connector.class"] =
         name.empty() ? "Connector config contains no connector type" : unknown_connector_message(name);
   }
-  for (auto& entry : config.errors) entry.second = config.secrets.redact(entry.second);
+  reader.finish();
   return config;
 }
 
@@ -183,6 +177,7 @@ ConnectorConfig parse_worker_converters(const WorkerConfig& worker) {
   ConnectorConfig config;
   ConfigReader reader({}, worker, config);
   read_converters(reader, config);
+  reader.finish();
   return config;
 }
 

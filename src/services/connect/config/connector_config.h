@@ -57,8 +57,7 @@ struct ConnectorConfig {
 
   Secrets secrets;
   std::vector<DescribedKey> keys;
-  ConfigErrors errors;  // without secrets
-  std::vector<std::string> warnings;
+  ConfigErrors errors, warnings;  // without secrets
 
   // One error per line.
   std::string error_text() const;

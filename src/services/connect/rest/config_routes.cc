@@ -53,7 +53,9 @@ class ConfigView {
     const ConnectorConfig parsed = parse_connector_config(config, api_.environment().worker);
     Properties shown;
     for (const auto& [key, value] : config) {
-      const bool is_unknown = parsed.type == nullptr && key != "name" && key != "connector.class";
+      // Nothing tells whether the value of an ignored key is a secret.
+      const bool is_unknown =
+          parsed.type == nullptr ? key != "name" && key != "connector.class" : parsed.warnings.contains(key);
       shown[key] = is_unknown ? std::string(hidden) : with_url_origins(parsed.secrets.redact(value));
     }
     return to_json(shown);

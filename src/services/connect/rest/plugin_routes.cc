@@ -37,9 +37,8 @@ std::vector<Plugin> all_plugins() {
 }
 
 Json definition(const DescribedKey& described, std::size_t order) {
-  // In the order of KeyType.
-  constexpr std::string_view type_names[] = {"STRING", "PASSWORD", "STRING", "BOOLEAN",
-                                             "INT",    "LONG",     "LIST",   "STRING"};
+  // In the order of KeyType, for the keys that act.
+  constexpr std::string_view type_names[] = {"STRING", "PASSWORD", "STRING", "BOOLEAN", "INT", "LONG", "LIST"};
   const ConfigKey& key = described.key;
   const bool is_required = key.default_value == &required[0];
   return Json::object({{"name", described.name},
@@ -92,12 +91,27 @@ Reply get_plugin_keys(Api& /*api*/, const Request& request) {
       std::ranges::copy(worker_keys(*find_connector_class(name)), std::back_inserter(keys));
     Json list = Json::array();
     for (const ConfigKey& key : keys)
-      if (key.type != KeyType::unused && !key.name.ends_with('.'))
+      if (key.acts() && !key.name.ends_with('.'))
         list.push(definition({std::string(key.name), list.size() < plugin.keys->size() ? "" : "Common", key},
                              list.size() + 1));
     return ok(list);
   }
   return api_error(404, fmt::format("Unknown plugin {}.", name));
+}
+
+// Apache's format has no member for warnings, so a key with a warning moves to a group, where it is the documentation.
+void describe_reported_keys(ConnectorConfig& parsed) {
+  std::set<std::string> described;
+  for (const DescribedKey& key : parsed.keys) described.insert(key.name);
+  for (const ConfigErrors* messages : {&parsed.errors, &parsed.warnings})
+    for (const auto& entry : *messages)
+      if (described.insert(entry.first).second) parsed.keys.push_back({entry.first, "Other", {}});
+  for (DescribedKey& key : parsed.keys) {
+    const auto warning = parsed.warnings.find(key.name);
+    if (warning == parsed.warnings.end()) continue;
+    key.group = warnings_group;
+    key.key.documentation = warning->second;
+  }
 }
 
 Reply validate(Api& api, const Request& request) {
@@ -111,10 +125,7 @@ Reply validate(Api& api, const Request& request) {
   if (parsed.type != find_connector_class(plugin))
     return api_error(400, fmt::format("Included connector type {} does not match request type {}",
                                       given.at("connector.class"), plugin));
-  std::set<std::string> described;
-  for (const DescribedKey& key : parsed.keys) described.insert(key.name);
-  for (const auto& entry : parsed.errors)
-    if (!described.contains(entry.first)) parsed.keys.push_back({entry.first, "Other", {}});
+  describe_reported_keys(parsed);
   Json groups = Json::array();
   Json configs = Json::array();
   for (const DescribedKey& key : parsed.keys) {

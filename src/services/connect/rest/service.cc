@@ -126,7 +126,7 @@ Result<std::unique_ptr<services::Service>> create_service(services::Context& con
   WorkerConfig config = read_worker_config(context);
   const ConnectorConfig converters = parse_worker_converters(config);
   if (!converters.errors.empty()) return failure(config.secrets.redact(converters.error_text()));
-  for (const std::string& warning : converters.warnings) context.log().warn("{}", warning);
+  for (const auto& entry : converters.warnings) context.log().warn("{}", entry.second);
   if (!config.is_standalone && !context.extra_files().empty())
     return failure("Only connect-standalone takes connector files; use `highwater connector create FILE`");
   std::vector<ConfigWriter::Change> connectors;
