@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 #include "foundation/base/whole_number.h"
 
@@ -13,7 +14,7 @@ namespace highwater::connect::postgres {
 namespace {
 
 constexpr Milliseconds cancel_interval{100};
-constexpr int connect_intervals = 300;
+constexpr Milliseconds longest_probe{10'000};
 
 std::string one_line(std::string_view text) {
   constexpr std::size_t max_bytes = 700;
@@ -30,6 +31,14 @@ bool is_refused_login(std::string_view message) {
 }
 
 }  // namespace
+
+std::string format_settings(bool is_local) {
+  std::string statements;
+  for (const char* setting : {"DateStyle = ISO", "TimeZone = UTC", "IntervalStyle = iso_8601", "extra_float_digits = 3",
+                              "bytea_output = hex", "standard_conforming_strings = on"})
+    statements += fmt::format("SET {}{};", is_local ? "LOCAL " : "", setting);
+  return statements;
+}
 
 std::string Rows::text(int row, int column) const {
   return row < size() && column < PQnfields(result_.get()) ? PQgetvalue(result_.get(), row, column) : "";
@@ -57,7 +66,8 @@ TaskError Rows::error() const {
           fmt::format("PostgreSQL: {} (SQLSTATE {})", one_line(message == nullptr ? "" : message), state)};
 }
 
-TaskResult<Connection> Connection::open(Settings settings, const TaskContext& context) {
+TaskResult<Connection> Connection::open(Settings settings, const TaskContext& context,
+                                        const ConnectionOptions& options) {
   // The password file and the client certificate of the worker's account are not the connector's.
   settings.insert({{"passfile", "/dev/null/none"},
                    {"sslcert", "/dev/null/none"},
@@ -75,12 +85,9 @@ TaskResult<Connection> Connection::open(Settings settings, const TaskContext& co
   }
   names.push_back(nullptr);
   values.push_back(nullptr);
-  Connection connection(PQconnectStartParams(names.data(), values.data(), 0), context);
-  if (auto established = connection.establish(); !established) return std::unexpected(established.error());
-  const auto prepared = connection.query(
-      "SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET extra_float_digits = 3; "
-      "SET bytea_output = hex; SET standard_conforming_strings = on");
-  if (!prepared) return std::unexpected(prepared.error());
+  Connection connection(PQconnectStartParams(names.data(), values.data(), 0), settings, context, options);
+  HW_TRY(connection.establish());
+  if (options.sets_formats) HW_TRY(connection.execute(format_settings(false)));
   return connection;
 }
 
@@ -88,7 +95,7 @@ TaskResult<> Connection::establish() {
   PQsetNoticeProcessor(native(), [](void* /*argument*/, const char* /*notice*/) {}, nullptr);
   PQsetErrorVerbosity(native(), PQERRORS_VERBOSE);
   auto state = PQstatus(native()) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
-  for (int waits = 0; state != PGRES_POLLING_OK;) {
+  for (Milliseconds waited{0}; state != PGRES_POLLING_OK;) {
     if (state == PGRES_POLLING_FAILED) {
       const std::string_view message = PQerrorMessage(native());
       const std::string text = "PostgreSQL: " + one_line(message.substr(0, message.find("\nLOCATION:")));
@@ -98,7 +105,7 @@ TaskResult<> Connection::establish() {
     if (!is_ready) return std::unexpected(is_ready.error());
     if (*is_ready) {
       state = PQconnectPoll(native());
-    } else if (++waits == connect_intervals) {
+    } else if ((waited += cancel_interval) >= options_.connect_timeout) {
       return retriable(fmt::format("PostgreSQL at {} does not respond", PQhost(native())));
     }
   }
@@ -119,9 +126,35 @@ TaskResult<bool> Connection::wait_for(short events, Milliseconds time) {
 }
 
 TaskResult<> Connection::receive(short events, Milliseconds time) {
-  const auto is_ready = wait_for(events, time);
-  if (!is_ready) return std::unexpected(is_ready.error());
-  if (*is_ready && PQconsumeInput(native()) == 0) return lost();
+  HW_ASSIGN(const bool is_ready, wait_for(events, time));
+  // Also if the socket is not ready, because TLS may hold bytes that it has read already.
+  if (PQconsumeInput(native()) == 0) return lost();
+  silence_ = is_ready ? Milliseconds(0) : silence_ + time;
+  if (silence_ < options_.silence_limit) return {};
+  silence_ = {};
+  return check_silent_server();
+}
+
+TaskResult<> Connection::check_silent_server() const {
+  const auto silent = retriable(fmt::format("PostgreSQL at {}:{} has not responded for {} ms", PQhost(native()),
+                                            PQport(native()), options_.silence_limit.count()));
+  if (is_probe_) return silent;
+  Settings settings = settings_;
+  settings.erase("replication");
+  const Milliseconds limit = std::min(options_.silence_limit, longest_probe);
+  auto probe = open(std::move(settings), *context_, {limit, limit, false});
+  if (!probe) return silent;
+  probe->is_probe_ = true;
+  // A pooler invents the process id. Then any statement counts that is old enough and may be ours.
+  const auto work = probe->query(fmt::format(
+      "SELECT wait_event FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() "
+      "AND coalesce(wait_event_type, '') NOT IN ('Client', 'Activity') AND CASE WHEN pg_backend_pid() = {} "
+      "THEN pid = {} ELSE backend_type = 'client backend' AND application_name = current_setting('application_name') "
+      "AND xact_start < now() - interval '{} milliseconds' END",
+      PQbackendPID(probe->native()), PQbackendPID(native()), options_.silence_limit.count()));
+  if (!work || work->size() == 0) return silent;
+  context_->log().warn("PostgreSQL has sent nothing for {} ms, but is working{}{}", options_.silence_limit.count(),
+                       work->text(0, 0).empty() ? "" : "; it waits for ", work->text(0, 0));
   return {};
 }
 
@@ -155,6 +188,11 @@ TaskResult<Rows> Connection::query(const std::string& sql) {
       last = std::move(rows);
     }
   }
+}
+
+TaskResult<> Connection::execute(const std::string& sql) {
+  HW_TRY(query(sql));
+  return {};
 }
 
 TaskResult<Connection::CopyData> Connection::read_copy(Milliseconds wait) {

@@ -1,4 +1,5 @@
-// A libpq connection over TCP. Every wait ends when the task is cancelled. Text is UTF-8 and times are ISO in UTC.
+// A libpq connection over TCP. Text is UTF-8. Every wait ends when the task is cancelled, and when the server has been
+// silent for too long without working on a statement.
 #pragma once
 
 #include <libpq-fe.h>
@@ -16,6 +17,16 @@ namespace highwater::connect::postgres {
 
 using Settings = std::map<std::string, std::string>;  // by libpq's keywords
 
+struct ConnectionOptions {
+  Milliseconds connect_timeout{30'000};
+  Milliseconds silence_limit{60'000};
+  // Runs format_settings() for the session. Behind a pooler, run them in each transaction instead.
+  bool sets_formats = true;
+};
+
+// Statements that make times ISO in UTC, floats exact and bytea hexadecimal. They end with a semicolon.
+std::string format_settings(bool is_local);
+
 class Rows {
  public:
   explicit Rows(PGresult* result = nullptr) : result_(result, PQclear) {}
@@ -26,6 +37,7 @@ class Rows {
   // Empty for null, and outside the result.
   std::string text(int row, int column) const;
   std::int64_t integer(int row, int column) const;
+  bool is_null(int row, int column) const { return PQgetisnull(result_.get(), row, column) != 0; }
   bool flag(int row, int column) const { return text(row, column) == "t"; }
 
   std::string_view sql_state() const;
@@ -38,10 +50,13 @@ class Rows {
 
 class Connection {
  public:
-  static TaskResult<Connection> open(Settings settings, const TaskContext& context);
+  static TaskResult<Connection> open(Settings settings, const TaskContext& context,
+                                     const ConnectionOptions& options = {});
 
   // The result of the last statement. If that starts a COPY, read_copy() follows.
   TaskResult<Rows> query(const std::string& sql);
+
+  TaskResult<> execute(const std::string& sql);
 
   struct CopyData {
     std::string_view bytes;  // valid until the next call; empty if none have arrived
@@ -49,6 +64,10 @@ class Connection {
   };
   TaskResult<CopyData> read_copy(Milliseconds wait);
   TaskResult<> write_copy(std::string_view bytes);
+
+  // For a caller that has waited for the limit on silence itself. Asks on a second connection whether the server is
+  // working for this one. If not, or without an answer, the error is retriable.
+  TaskResult<> check_silent_server() const;
 
   // For pipelines, which use libpq directly.
   PGconn* native() const { return connection_.get(); }
@@ -58,7 +77,8 @@ class Connection {
   std::unexpected<TaskError> lost() const;
 
  private:
-  Connection(PGconn* connection, const TaskContext& context) : connection_(connection, PQfinish), context_(&context) {}
+  Connection(PGconn* connection, Settings settings, const TaskContext& context, const ConnectionOptions& options)
+      : connection_(connection, PQfinish), settings_(std::move(settings)), options_(options), context_(&context) {}
 
   TaskResult<> establish();
   TaskResult<bool> wait_for(short events, Milliseconds time);
@@ -66,7 +86,11 @@ class Connection {
 
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_;
   std::unique_ptr<char, void (*)(void*)> copied_{nullptr, PQfreemem};
+  Settings settings_;
+  ConnectionOptions options_;
   const TaskContext* context_;
+  Milliseconds silence_{0};  // waited since the socket was last ready
+  bool is_probe_ = false;    // of check_silent_server(), so its own silence is final
 };
 
 inline constexpr std::size_t max_name_bytes = 63;  // PostgreSQL cuts longer ones in silence

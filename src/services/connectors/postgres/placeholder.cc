@@ -1,0 +1,61 @@
+#include "services/connectors/postgres/placeholder.h"
+
+#include <bit>
+#include <cstdint>
+#include <vector>
+
+namespace highwater::connect::postgres {
+namespace {
+
+Value number_of(const Schema& schema, int number) {
+  if (schema.type() == Type::float32) return Value::float32(static_cast<float>(number));
+  if (schema.type() == Type::float64) return Value::float64(number);
+  if (schema.type() == Type::decimal) return Value::decimal(serde::Decimal(number, schema.scale()));
+  return Value::integer(schema.type(), number);
+}
+
+Value unavailable_array(const Schema& element, std::string_view placeholder) {
+  const Type type = element.type();
+  if (type == Type::string || type == Type::bytes || serde::is_container(type))
+    return Value::array({unavailable_value(element, placeholder)});
+  std::vector<Value> items;
+  for (const char letter : placeholder) {
+    if (type != Type::boolean) items.push_back(number_of(element, static_cast<signed char>(letter)));
+    for (int bit = 7; type == Type::boolean && bit >= 0; --bit)
+      items.push_back(Value::boolean((letter >> bit & 1) != 0));
+  }
+  return Value::array(std::move(items));
+}
+
+Value unavailable_struct(const Schema& schema, std::string_view placeholder) {
+  std::vector<Value> fields;
+  for (const serde::Field& field : schema.fields()) {
+    const Type type = field.schema.type();
+    const bool is_count = serde::is_number(type) || serde::is_temporal(type) || type == Type::boolean;
+    fields.push_back(is_count ? number_of(field.schema, 0) : unavailable_value(field.schema, placeholder));
+  }
+  return Value::structure(std::move(fields));
+}
+
+}  // namespace
+
+Value unavailable_value(const Schema& schema, std::string_view placeholder) {
+  const Type type = schema.type();
+  if (type == Type::string) return Value::string(placeholder);
+  if (type == Type::bytes) return Value::bytes(placeholder);
+  if (type == Type::array) return unavailable_array(schema.element(), placeholder);
+  if (type == Type::structure) return unavailable_struct(schema, placeholder);
+  if (type == Type::map)
+    return Value::map({unavailable_value(schema.key(), placeholder), unavailable_value(schema.value(), placeholder)});
+  if (type == Type::decimal) {
+    const auto number = serde::Decimal::from_bytes(placeholder, schema.scale());
+    return number ? Value::decimal(*number) : Value();
+  }
+  if (type != Type::float64) return {};
+  std::uint64_t bits = 0;
+  for (std::size_t i = 0; i < sizeof(bits); ++i)
+    bits = bits << 8 | (i < placeholder.size() ? static_cast<unsigned char>(placeholder[i]) : 0U);
+  return Value::float64(std::bit_cast<double>(bits));
+}
+
+}  // namespace highwater::connect::postgres
