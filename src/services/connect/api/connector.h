@@ -92,6 +92,7 @@ struct SourceBatch {
   bool ends_transaction = false;
   std::optional<std::int64_t> lag_bytes;  // what remains to be read, for the status
   Milliseconds idle_time{0};              // without data: how long the worker waits before the next poll()
+  int idle_socket = -1;                   // that wait also ends when this becomes readable
 };
 
 class SourceContext : public virtual TaskContext {
@@ -100,6 +101,8 @@ class SourceContext : public virtual TaskContext {
   virtual Json offset(const Json& partition) const = 0;
   // Reports input that cannot become a record; say where it is. Succeeds if errors.tolerance allows skipping it.
   virtual TaskResult<> reject(std::string_view reason) = 0;
+  // Without a group, for the topics in OtherTopics::read. Its records end SourceBatch::idle_time.
+  virtual TaskResult<kafka::Consumer> open_consumer() = 0;
 
  protected:
   ~SourceContext() = default;
@@ -126,6 +129,12 @@ struct OffsetUse {
   bool orders_keys = false;  // it compares the offsets of records with the same key
 };
 
+// What a source uses besides the topics that its keys `topic` and `topic.prefix` name. Its owner needs rights on them.
+struct OtherTopics {
+  std::vector<std::string> written;
+  std::vector<std::string> read;
+};
+
 struct ConnectorClass {
   std::string_view name;        // the Java class that configurations name
   std::string_view task_class;  // for the task configurations, which Apache's workers may read later
@@ -146,6 +155,7 @@ struct ConnectorClass {
   // Optional, for a sink. The worker fails the task when the offsets lose their meaning.
   OffsetUse (*offset_use)(const Config& config) = nullptr;
   bool stores_positions = false;  // a sink that keeps them in its target, and checks their topic ids itself
+  OtherTopics (*other_topics)(const Config& config) = nullptr;
 
   bool is_sink() const { return start_sink != nullptr; }
 };

@@ -116,6 +116,8 @@ TopicSets data_topics(const ConnectorConfig& config) {
   if (config.own.has("topic")) sets.insert({config.own.text("topic")});
   if (config.own.has("topic.prefix")) sets.insert({config.own.text("topic.prefix") + ".", true});
   if (sets.empty()) sets.insert(all_topics());
+  if (config.type->other_topics != nullptr)
+    for (const std::string& topic : config.type->other_topics(config.own).written) sets.insert({topic});
   for (const TransformConfig& step : config.transforms) sets = route(step, sets);
   return sets;
 }

@@ -46,6 +46,18 @@ class SourceRunner final : public TaskRunner, public SourceContext {
 
   TaskResult<> reject(std::string_view reason) override { return tolerate(std::string(reason)); }
 
+  TaskResult<kafka::Consumer> open_consumer() override {
+    kafka::Config settings = with_defaults(config().consumer, {{"client.id", "connector-consumer-" + spec_.id.text()},
+                                                               {"auto.offset.reset", "earliest"},
+                                                               {"isolation.level", "read_committed"}});
+    settings.erase("group.id");
+    settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
+    auto consumer = kafka::Consumer::open(settings, environment_.runtime);
+    if (!consumer) return kafka_error("Creating the consumer", consumer.error());
+    consumer->on_ready(waker());
+    return std::move(*consumer);
+  }
+
  private:
   // False if Kafka has not taken the records in time, and the call must be repeated.
   using Done = TaskResult<bool>;
@@ -145,6 +157,8 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     if (is_flushed) end_stall();
     // A replaced task may be idle at first, and then meet the same error.
     if (is_flushed && batch_.idle_time.count() > 0 && monotonic_ms() - started_ms_ >= wait_step.count()) on_success();
+    if (batch_.idle_socket >= 0 && !environment_.sockets.watch(batch_.idle_socket, waker()))
+      return retriable("Cannot watch the connector's socket; see the limits on open files and epoll watches");
     const bool has_deadline = !pending_.empty() && (!is_transactional_ || boundary_ == "interval");
     return std::min({batch_.idle_time, has_deadline ? time_until(commit_at_ms_) : kafka::Task::until_woken,
                      is_flushed && !is_recovering() ? kafka::Task::until_woken : wait_step});

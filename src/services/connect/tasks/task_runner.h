@@ -19,6 +19,7 @@
 #include "services/connect/storage/offset_store.h"
 #include "services/connect/storage/status_store.h"
 #include "services/connect/tasks/pipeline.h"
+#include "services/connect/tasks/socket_watcher.h"
 
 namespace highwater::connect {
 
@@ -31,6 +32,7 @@ struct TaskEnvironment {
   StatusStore& statuses;
   LogSink& log;
   std::function<void(const JobId&)> on_status_change;  // see TaskRunner::watch_status()
+  mutable SocketWatcher sockets = {};
 };
 
 struct TaskSpec {

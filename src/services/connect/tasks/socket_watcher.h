@@ -1,0 +1,31 @@
+// Wakes idle tasks when their sockets become readable, with one thread for all of them. Thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include "io/linux/descriptor.h"
+
+namespace highwater::connect {
+
+class SocketWatcher {
+ public:
+  ~SocketWatcher();
+
+  // Calls `wake` once, on the watcher's thread. Closing the socket ends the watch. False if the kernel refuses.
+  bool watch(int socket, std::function<void()> wake);
+
+ private:
+  bool start();
+  void run();
+
+  std::mutex mutex_;
+  std::map<int, std::function<void()>> wakers_;  // by socket; that of a closed one stays until its number is reused
+  io::Descriptor epoll_;                         // both are valid while the thread runs, which the first watch starts
+  io::Descriptor stop_;
+  std::thread thread_;
+};
+
+}  // namespace highwater::connect
