@@ -11,6 +11,9 @@
 //   application.server          this instance's address, returned by locate()
 //   max.task.idle.ms            how long a task with several inputs waits for one that has no records (0); it always
 //                               waits for records that the brokers have, except with -1
+//   highwater.time.order.timeout.ms  how long a task waits for another one that is behind in event time and makes no
+//                               progress (60000); 0: tasks do not wait for each other
+//   highwater.window.idle.close.ms   final windows and outer joins close after this time without records (0: never)
 //
 // Other settings go to the clients; the prefixes consumer., producer. and admin. select one, and topic. sets a setting
 // of the internal topics. auto.offset.reset defaults to earliest.
@@ -86,6 +89,7 @@ struct Status {
   std::string last_error = {};                          // kept after a recovery
   std::optional<std::int64_t> last_error_time = {};     // ms since 1970
   std::optional<std::int64_t> last_progress_time = {};  // of the last commit of input records
+  std::uint64_t late = 0;  // records that came after one of their windows had closed, in an aggregate or a join
 };
 
 // Which instances have a partition of a store, by their application.server.

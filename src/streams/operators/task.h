@@ -78,12 +78,14 @@ struct TaskCounters {
   std::uint64_t consumed = 0;
   std::uint64_t produced = 0;
   std::uint64_t dropped = 0;
+  std::uint64_t late = 0;
   std::uint64_t errors = 0;
 
   void operator+=(const TaskCounters& other) {
     consumed += other.consumed;
     produced += other.produced;
     dropped += other.dropped;
+    late += other.late;
     errors += other.errors;
   }
 };

@@ -190,7 +190,8 @@ Status Instance::status() const {
                 .dropped = counters_.dropped,
                 .errors = counters_.errors,
                 .restored = restored,
-                .commits = commits};
+                .commits = commits,
+                .late = counters_.late};
   for (const auto& [index, health] : health_) add_health(status, health);
   for (const auto& [index, job] : jobs_) {
     status.cache_bytes += job.cache_bytes;

@@ -30,6 +30,8 @@ constexpr NumberSetting number_settings[] = {
     {"repartition.purge.interval.ms", &Settings::purge_interval_ms},
     {"state.cleanup.delay.ms", &Settings::cleanup_delay_ms},
     {"max.task.idle.ms", &Settings::max_idle_ms, -1},
+    {"highwater.time.order.timeout.ms", &Settings::order_timeout_ms},
+    {"highwater.window.idle.close.ms", &Settings::idle_close_ms},
     {"windowstore.changelog.additional.retention.ms", &Settings::additional_retention_ms},
     {"statestore.cache.max.bytes", &Settings::cache_bytes},
     {"cache.max.bytes.buffering", &Settings::cache_bytes},

@@ -22,6 +22,8 @@ struct Settings {
   std::int64_t purge_interval_ms = 30'000;
   std::int64_t cleanup_delay_ms = 600'000;
   std::int64_t max_idle_ms = 0;
+  std::int64_t order_timeout_ms = 60'000;
+  std::int64_t idle_close_ms = 0;
   std::int64_t additional_retention_ms = 86'400'000;
   std::int64_t cache_bytes = 32 << 20;
   std::int64_t block_cache_bytes = 16 << 20;
