@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "foundation/base/whole_number.h"
 #include "services/sql/engine/definitions.h"
@@ -52,6 +53,10 @@ Json Command::to_json() const {
   if (source) json.add("source", source_to_json(*source));
   if (!user.empty()) json.add("user", user);
   if (!grants.is_null()) json.add("grants", grants);
+  if (!partitions.empty()) {
+    Json& counts = json.add("partitions", Json::object());
+    for (const auto& [name, count] : partitions) counts.add(name, count);
+  }
   return json;
 }
 
@@ -63,6 +68,8 @@ SqlResult<Command> Command::from_json(const Json& json) {
                   .user = json["user"].text(),
                   .grants = json["grants"]};
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
+  for (const auto& [name, count] : json["partitions"].members())
+    command.partitions[name] = static_cast<std::int32_t>(count.as_int().value_or(1));
   if (json.contains("source")) {
     HW_ASSIGN(Source stored, source_from_json(json["source"]));
     command.source = std::make_shared<Source>(std::move(stored));
@@ -117,13 +124,43 @@ SqlResult<std::string> Engine::choose_query_id(const Statement& statement) const
   return fmt::format("{}_{}_{}", statement.read_only ? "CST" : prefix, name, applied_);
 }
 
+SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog& catalog, Environment& environment) {
+  std::set<std::string> names = {query.from.name};
+  for (const Join& join : query.joins) names.insert(join.right.name);
+  PartitionCounts counts;
+  for (const std::string& name : names) {
+    const SourcePtr source = catalog.find_source(name);
+    if (!source) continue;
+    HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
+    if (topic && topic->partitions != source->partitions) counts[name] = topic->partitions;
+  }
+  return counts;
+}
+
+// A replacement keeps the counts by which the query's repartition topics were created.
+SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, Environment& environment) const {
+  if (!statement.query) return PartitionCounts();
+  const PersistentQuery* running = statement.or_replace ? query_of(statement.name) : nullptr;
+  if (running == nullptr) return changed_partitions(*statement.query, catalog_, environment);
+  PartitionCounts counts;
+  for (const auto& [alias, source] : running->plan->analysis.sources) {
+    const SourcePtr declared = catalog_.find_source(source->name);
+    if (declared && declared->partitions != source->partitions) counts[source->name] = source->partitions;
+  }
+  return counts;
+}
+
 SqlResult<Command> Engine::prepare(const Statement& statement, const Properties& properties, Environment& environment,
                                    Effects effects) const {
   Command command{.statement = statement.text, .properties = properties};
   std::optional<Definition> definition;
+  if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
+    return invalid("ksql.create.or.replace.enabled is false.", statement.position);
+  if (defines_source(statement) && statement.conditional && catalog_.find_source(statement.name)) return command;
+  HW_ASSIGN(command.partitions, choose_partitions(statement, environment));
   if (defines_source(statement)) {
-    if (statement.conditional && catalog_.find_source(statement.name)) return command;
-    HW_ASSIGN(definition, located(define(statement, {catalog_, properties, environment, effects}), statement.position));
+    const Catalog current = with_partitions(catalog_, command.partitions);
+    HW_ASSIGN(definition, located(define(statement, {current, properties, environment, effects}), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
   if (starts_query(statement)) {
@@ -211,8 +248,9 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .grants = command.grants};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
+    const Catalog current = with_partitions(catalog_, command.partitions);
     HW_ASSIGN(query.plan,
-              plan_query(*statement.query, catalog_, command.properties, QueryUse::persistent, target.get()));
+              plan_query(*statement.query, current, command.properties, QueryUse::persistent, target.get()));
     HW_TRY(check_sink(*query.plan, *target));
   } else {
     query.kind = PersistentQuery::Kind::source_table;
@@ -223,6 +261,9 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
     HW_TRY(check_upgrade(*running->second.plan, *query.plan));
     query.sequence = running->second.sequence;
     query.paused = running->second.paused;
+    query.is_replaced = running->second.is_replaced ||
+                        to_sql(running->second.plan->analysis.query) != to_sql(query.plan->analysis.query) ||
+                        running->second.plan->text() != query.plan->text();
   }
   queries_[command.query_id] = std::move(query);
   return Applied{"Created query with ID " + command.query_id};

@@ -22,10 +22,11 @@ namespace highwater::sql {
 struct Command {
   std::string statement;
   Properties properties;
-  SourcePtr source;      // what a CREATE or ALTER defines, with inferred columns and schema ids
-  std::string query_id;  // of the query that it starts or replaces
-  std::string user;      // who sent it, as "User:alice"; empty without login
-  Json grants;           // that user's services::OwnerGrants for the query; null if no loss can be detected
+  SourcePtr source;            // what a CREATE or ALTER defines, with inferred columns and schema ids
+  std::string query_id;        // of the query that it starts or replaces
+  std::string user;            // who sent it, as "User:alice"; empty without login
+  Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
+  PartitionCounts partitions;  // of the query's sources, where they differ from the catalog
 
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
@@ -42,6 +43,7 @@ struct PersistentQuery {
   std::shared_ptr<const Plan> plan;  // a different one after CREATE OR REPLACE
   std::uint64_t sequence = 0;        // of the command that first created it; tells apart two uses of one QUERY_ID
   bool paused = false;
+  bool is_replaced = false;   // its stores may hold results of an earlier plan
   std::uint64_t resumes = 0;  // each RESUME also restarts a query that has failed
   std::string creator;        // Command::user of its current statement; the owner
   Json grants;                // Command::grants of the same
@@ -70,6 +72,9 @@ bool controls_queries(StatementKind kind);
 // Whether the statement's name is that of a source, which may be a new one.
 bool names_source(StatementKind kind);
 
+// The current counts of those sources of a query whose topics no longer have the catalog's.
+SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog& catalog, Environment& environment);
+
 class Engine {
  public:
   // `properties` are the server's query settings with the request's on top. They are stored, so pass no secrets.
@@ -94,6 +99,7 @@ class Engine {
 
  private:
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
+  SqlResult<PartitionCounts> choose_partitions(const Statement& statement, Environment& environment) const;
   SqlResult<PersistentQuery> require_query(const Statement& statement) const;
   std::vector<std::string> topics_named_by(const Statement& statement) const;
   SqlResult<Applied> dispatch(const Statement& statement, const Command& command);

@@ -28,10 +28,25 @@ bool Plan::reads(std::string_view source) const {
   return std::ranges::any_of(analysis.sources, [&](const AliasedSource& from) { return from.source->name == source; });
 }
 
+bool Plan::aggregates_table() const {
+  return analysis.sources[0].source->kind == SourceKind::table && !analysis.query.group_by.empty();
+}
+
 std::string Plan::text() const {
   std::string out;
   append_step_text(steps, steps.size() - 1, 0, out);
   return out;
+}
+
+Catalog with_partitions(Catalog catalog, const PartitionCounts& counts) {
+  for (const auto& [name, count] : counts) {
+    const auto found = catalog.sources.find(name);
+    if (found == catalog.sources.end()) continue;
+    const auto source = std::make_shared<Source>(*found->second);
+    source->partitions = count;
+    found->second = source;
+  }
+  return catalog;
 }
 
 SqlResult<void> check_key_type(const Type& type, const Expr& key) {

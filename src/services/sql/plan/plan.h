@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -107,10 +108,15 @@ struct Plan {
   bool reads(std::string_view source) const;
   // Whether each record is processed on its own, without stores and internal topics.
   bool is_stateless() const { return analysis.kind == SourceKind::stream && analysis.joins.empty(); }
+  bool aggregates_table() const;
   // The tree of steps, for EXPLAIN.
   std::string text() const;
 };
 using PlanPtr = std::shared_ptr<const Plan>;
+
+// By the name of a source. The catalog has the count that its topic had when it was defined.
+using PartitionCounts = std::map<std::string, std::int32_t>;
+Catalog with_partitions(Catalog catalog, const PartitionCounts& counts);
 
 // With a `sink`, numbers are widened to its DECIMAL columns.
 SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
