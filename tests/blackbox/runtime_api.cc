@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -31,8 +32,12 @@ std::ptrdiff_t threads() { return entries("/proc/self/task"); }
 std::ptrdiff_t descriptors() { return entries("/proc/self/fd"); }
 
 template <class Condition>
-void wait_until(Condition condition) {
-  while (!condition()) std::this_thread::sleep_for(Milliseconds(5));
+void wait_until(Condition condition, int line = __builtin_LINE()) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() > deadline) FAIL("the condition in line ", line, " did not come true");
+    std::this_thread::sleep_for(Milliseconds(5));
+  }
 }
 
 void create_topic(const std::string& name) {

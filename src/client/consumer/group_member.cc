@@ -1,5 +1,6 @@
 #include "client/consumer/group_member.h"
 
+#include <functional>
 #include <utility>
 
 #include "client/consumer/group_classic_member.h"
@@ -28,10 +29,15 @@ void GroupMember::subscribe(std::vector<std::string> topics) {
 }
 
 void GroupMember::step_after(Duration pause) {
-  // Members that share an event loop then send their heartbeats in one turn of it.
-  constexpr Duration grid = Duration::from_ms(500);
+  // Members that share an event loop send their heartbeats in few turns of it. Each keeps to its own slot of the
+  // interval: after a broker's restart all would send at once, and each would need a connection.
+  constexpr std::int64_t slot = Duration::from_ms(500).nanoseconds;
   next_step_ = cluster_->reactor().now() + pause;
-  if (pause >= grid * 4) next_step_.nanoseconds -= next_step_.nanoseconds % grid.nanoseconds;
+  const std::int64_t slots = pause.nanoseconds / slot;
+  if (slots < 4) return;
+  const std::size_t hash = std::hash<std::string>{}(options_.group);
+  const std::int64_t phase = static_cast<std::int64_t>(hash % static_cast<std::size_t>(slots)) * slot;
+  next_step_.nanoseconds -= (next_step_.nanoseconds + phase) % (slots * slot);
 }
 
 GroupChange GroupMember::fail(GroupError error) {
