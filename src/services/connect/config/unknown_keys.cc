@@ -56,7 +56,7 @@ std::string with_dots(std::string_view key) {
 
 // NearestWord allows more differences in a longer word, so it gets only the part that differs.
 bool is_misspelling(std::string_view given, std::string_view known) {
-  const auto same_start = std::ranges::mismatch(given, known).in1 - given.begin();
+  const auto same_start = static_cast<std::size_t>(std::ranges::mismatch(given, known).in1 - given.begin());
   given.remove_prefix(same_start);
   known.remove_prefix(same_start);
   while (!given.empty() && !known.empty() && given.back() == known.back()) {
