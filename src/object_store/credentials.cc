@@ -1,0 +1,299 @@
+#include "object_store/credentials.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/time/clock.h>
+#include <absl/time/time.h>
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "foundation/json/json.h"
+#include "http/url.h"
+#include "io/linux/identity/local_sources.h"
+#include "object_store/profiles.h"
+
+namespace highwater::object_store {
+namespace {
+
+// Nothing if the source is not configured.
+using Found = StoreResult<std::optional<Credentials>>;
+
+constexpr int source_profiles_max = 8;
+
+std::string without_final_slashes(const std::string& url) { return url.substr(0, url.find_last_not_of('/') + 1); }
+
+StoreResult<std::string> read_token(const std::string& path) {
+  const auto text = io::read_credential_file(path);
+  if (!text) return failed(text.error().text);
+  return std::string(absl::StripAsciiWhitespace(*text));
+}
+
+StoreResult<std::string> body_of(std::string_view server, Result<http::Response, http::ClientError> response) {
+  if (!response) return std::unexpected(error_of(response.error()));
+  if (response->ok()) return std::move(response->body);
+  Error error = error_of(server, *response);
+  // `denied` is for permissions on objects.
+  if (error.kind == Error::Kind::denied) error.kind = Error::Kind::failed;
+  return std::unexpected(std::move(error));
+}
+
+Found temporary(std::string_view server, Credentials credentials, const std::string& expiration) {
+  absl::Time time;
+  std::string ignored;
+  const bool expires = absl::ParseTime(absl::RFC3339_full, expiration, &time, &ignored);
+  if (credentials.key_id.empty() || credentials.secret.empty() || (!expires && !expiration.empty()))
+    return failed(fmt::format("the response of {} has no credentials", server));
+  if (expires) credentials.expires_ms = absl::ToUnixMillis(time);
+  return credentials;
+}
+
+Found from_json(std::string_view server, const std::string& body) {
+  const Json json = Json::parse(body).value_or(Json());
+  return temporary(server, {json["AccessKeyId"].text(), json["SecretAccessKey"].text(), json["Token"].text()},
+                   json["Expiration"].text());
+}
+
+class Search {
+ public:
+  Search(const CredentialOptions& options, const CredentialContext& context) : options_(options), context_(context) {}
+
+  Found from(CredentialSource source) {
+    using enum CredentialSource;
+    switch (source) {
+      case environment:
+        return from_environment();
+      case web_identity:
+        if (variable("AWS_WEB_IDENTITY_TOKEN_FILE").empty() || variable("AWS_ROLE_ARN").empty()) return std::nullopt;
+        return assume_with_token({variable("AWS_ROLE_ARN"), variable("AWS_ROLE_SESSION_NAME")},
+                                 variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
+      case profile:
+        return from_profiles();
+      case container:
+        return from_container();
+      case instance:
+        return from_instance();
+      case chain:
+        break;
+    }
+    // A configured source that fails ends the search: the next one would be another identity.
+    for (const CredentialSource each : {environment, web_identity, profile, container, instance})
+      if (Found found = from(each); !found || *found) return found;
+    return std::nullopt;
+  }
+
+  Found assume(const Role& role, const Credentials& caller) {
+    Parameters form = {{"Action", "AssumeRole"}};
+    if (!role.external_id.empty()) form["ExternalId"] = role.external_id;
+    return call_sts(role, std::move(form), &caller);
+  }
+
+ private:
+  std::string variable(const char* name) const { return context_.variable(name); }
+  std::string variable_or(const char* name, const std::string& otherwise) const {
+    const std::string value = variable(name);
+    return value.empty() ? otherwise : value;
+  }
+  bool is_true(const char* name) const { return http::equals_ignoring_case(variable(name), "true"); }
+
+  Found from_environment() const {
+    Credentials keys{variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN")};
+    if (keys.key_id.empty() && keys.secret.empty()) return std::nullopt;
+    if (keys.key_id.empty() || keys.secret.empty())
+      return failed("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
+    return keys;
+  }
+
+  Found assume_with_token(const Role& role, const std::string& token_file) {
+    HW_ASSIGN(const std::string token, read_token(token_file));
+    return call_sts(role, {{"Action", "AssumeRoleWithWebIdentity"}, {"WebIdentityToken", token}}, nullptr);
+  }
+
+  Found call_sts(const Role& role, Parameters form, const Credentials* caller) {
+    const std::string by_default =
+        variable_or("AWS_ENDPOINT_URL_STS", variable_or("AWS_ENDPOINT_URL", aws_endpoint("sts", options_.region)));
+    const auto url = http::Url::parse(options_.sts_url.empty() ? by_default : options_.sts_url);
+    if (!url) return failed("the address of STS: " + url.error().text);
+    form.insert({{"Version", "2011-06-15"},
+                 {"RoleArn", role.arn},
+                 {"RoleSessionName", role.session_name.empty() ? "highwater" : role.session_name}});
+    const std::string body = encode_parameters(form);
+    const std::string path = url->target.empty() ? "/" : url->target;
+    const std::string type = "application/x-www-form-urlencoded";
+    http::ClientRequest request{
+        .method = "POST", .url = url->origin() + path, .headers = {{"content-type", type}}, .body = body};
+    if (caller != nullptr) {
+      request.headers = sign({.method = "POST", .headers = {{"content-type", type}}, .body = body}, url->authority(),
+                             path, *caller, {options_.region, "sts", context_.now_ms()});
+    }
+    const std::string server = fmt::format("STS, asked for the role {},", printable(role.arn));
+    HW_ASSIGN(const std::string xml, body_of(server, context_.send_to_sts(std::move(request))));
+    return temporary("STS",
+                     {xml_text(xml, "AccessKeyId"), xml_text(xml, "SecretAccessKey"), xml_text(xml, "SessionToken")},
+                     xml_text(xml, "Expiration"));
+  }
+
+  StoreResult<> read_profiles(const char* path_variable, const char* name, ProfileFile file) {
+    const std::string home = variable("HOME");
+    const std::string path = variable_or(path_variable, home.empty() ? "" : fmt::format("{}/.aws/{}", home, name));
+    if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored)) return {};
+    const auto text = io::read_credential_file(path);
+    if (!text) return failed(text.error().text);
+    const auto parsed = parse_profiles(*text, file, profiles_);
+    return parsed ? StoreResult<>() : failed(fmt::format("{}: {}", path, parsed.error().text));
+  }
+
+  Found from_profiles() {
+    HW_TRY(read_profiles("AWS_CONFIG_FILE", "config", ProfileFile::config));
+    HW_TRY(read_profiles("AWS_SHARED_CREDENTIALS_FILE", "credentials", ProfileFile::credentials));
+    const std::string name = variable("AWS_PROFILE");
+    return name.empty() ? from_profile("default", 0) : from_required_profile(name, 0);
+  }
+
+  Found from_required_profile(const std::string& name, int depth) {
+    Found found = from_profile(name, depth);
+    return found && !*found ? failed(fmt::format("the AWS profile {} has no credentials", printable(name))) : found;
+  }
+
+  Found from_profile(const std::string& name, int depth) {
+    if (depth > source_profiles_max) return failed("the AWS profiles name each other in source_profile");
+    Profile& profile = profiles_[name];
+    const Credentials keys{profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                           profile["aws_session_token"]};
+    const bool has_keys = !keys.key_id.empty() && !keys.secret.empty();
+    const Role role{profile["role_arn"], profile["role_session_name"], profile["external_id"]};
+    if (has_keys && (role.arn.empty() || depth > 0)) return keys;
+    for (const char* key : {"credential_process", "sso_session", "sso_start_url", "mfa_serial"})
+      if (!profile[key].empty()) return failed(fmt::format("{} in the AWS profile {} is not supported", key, name));
+    if (role.arn.empty()) return std::nullopt;
+    if (const std::string& file = profile["web_identity_token_file"]; !file.empty())
+      return assume_with_token(role, file);
+    HW_ASSIGN(const std::optional<Credentials> caller, caller_of(profile, depth));
+    if (!caller) return failed(fmt::format("the AWS profile {} has no source of credentials for its role", name));
+    return assume(role, *caller);
+  }
+
+  Found caller_of(Profile& profile, int depth) {
+    if (const std::string& name = profile["source_profile"]; !name.empty())
+      return from_required_profile(name, depth + 1);
+    const std::string& source = profile["credential_source"];
+    if (source == "Environment") return from_environment();
+    if (source == "EcsContainer") return from_container();
+    return source == "Ec2InstanceMetadata" ? from_instance() : Found();
+  }
+
+  Found from_container() {
+    constexpr std::string_view server = "the container's credential service";
+    http::ClientRequest request{.url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")};
+    if (const std::string path = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); !path.empty()) {
+      request.url = without_final_slashes(variable_or("AWS_CONTAINER_SERVICE_ENDPOINT", "http://169.254.170.2")) +
+                    (path.starts_with('/') ? "" : "/") + path;
+    } else if (request.url.empty()) {
+      return std::nullopt;
+    } else if (!may_receive_token(request.url)) {
+      return failed("AWS_CONTAINER_CREDENTIALS_FULL_URI must be https, on loopback, or the address of ECS or EKS");
+    }
+    std::string token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+    if (const std::string file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {
+      HW_ASSIGN(token, read_token(file));
+    }
+    if (!token.empty()) request.headers.push_back({"Authorization", token});
+    HW_ASSIGN(const std::string body, body_of(server, context_.send_locally(std::move(request))));
+    return from_json(server, body);
+  }
+
+  static bool may_receive_token(const std::string& text) {
+    const auto url = http::Url::parse(text);
+    return url && (url->scheme == "https" || url->is_loopback() || url->host == "169.254.170.2" ||
+                   url->host == "169.254.170.23" || url->host == "fd00:ec2::23");
+  }
+
+  Found from_instance() {
+    constexpr std::string_view server = "the instance's metadata service";
+    if (is_true("AWS_EC2_METADATA_DISABLED")) return std::nullopt;
+    const bool is_ipv6 = http::equals_ignoring_case(variable("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"), "IPv6");
+    const std::string origin = without_final_slashes(variable_or(
+        "AWS_EC2_METADATA_SERVICE_ENDPOINT", is_ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254"));
+    auto session = context_.send_locally({.method = "PUT",
+                                          .url = origin + "/latest/api/token",
+                                          .headers = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"}}});
+    if (!session && session.error().kind == http::ClientError::Kind::unreachable) return std::nullopt;
+    // In a container, the token may not arrive within its hop limit.
+    const bool has_no_tokens = session ? session->status == 403 || session->status == 404 || session->status == 405
+                                       : session.error().kind == http::ClientError::Kind::timed_out;
+    http::ClientRequest request{.url = origin + "/latest/meta-data/iam/security-credentials/"};
+    if (!has_no_tokens || is_true("AWS_EC2_METADATA_V1_DISABLED")) {
+      HW_ASSIGN(const std::string token, body_of(server, std::move(session)));
+      request.headers.push_back({"X-aws-ec2-metadata-token", token});
+    }
+    auto roles = context_.send_locally(request);
+    if (roles && roles->status == 404) return std::nullopt;
+    HW_ASSIGN(const std::string names, body_of(server, std::move(roles)));
+    request.url += names.substr(0, names.find_first_of("\r\n"));
+    HW_ASSIGN(const std::string body, body_of(server, context_.send_locally(std::move(request))));
+    return from_json(server, body);
+  }
+
+  const CredentialOptions& options_;
+  const CredentialContext& context_;
+  Profiles profiles_;
+};
+
+}  // namespace
+
+CredentialContext system_context(const http::ClientOptions& sts, const std::function<bool()>& is_cancelled) {
+  constexpr std::size_t response_bytes = 1 << 20;
+  const auto sender = [&](const http::ClientOptions& options) {
+    return [client = std::make_shared<http::Client>(options), is_cancelled](http::ClientRequest request) {
+      request.is_cancelled = is_cancelled;
+      return client->send(request);
+    };
+  };
+  return {.variable = [](const char* name) { return io::environment_variable(name).value_or(""); },
+          .send_to_sts = sender({.tls = sts.tls, .proxy = sts.proxy, .response_bytes = response_bytes}),
+          .send_locally = sender({.connect_timeout = Duration::from_seconds(1),
+                                  .timeout = Duration::from_seconds(5),
+                                  .response_bytes = response_bytes}),
+          .now_ms = [] { return absl::ToUnixMillis(absl::Now()); }};
+}
+
+StoreResult<Credentials> find_credentials(const CredentialOptions& options, const CredentialContext& context) {
+  Search search(options, context);
+  HW_ASSIGN(std::optional<Credentials> found, options.keys.key_id.empty() ? search.from(options.source) : options.keys);
+  if (found && options.role) {
+    HW_ASSIGN(found, search.assume(*options.role, *found));
+  }
+  if (found) return std::move(*found);
+  return failed(options.source == CredentialSource::chain
+                    ? "no credentials for S3 in the configuration, the AWS_* variables, the files in ~/.aws, or the "
+                      "role of the container or instance"
+                    : "no credentials for S3 from the configured provider");
+}
+
+StoreResult<Credentials> CredentialCache::get() {
+  constexpr std::int64_t period_ms = 300'000;  // also how long a changed file goes unnoticed
+  constexpr std::int64_t retry_ms = 10'000;
+  const std::scoped_lock lock(mutex_);
+  const std::int64_t now = context_.now_ms();
+  const bool is_valid = current_ && now < current_->expires_ms.value_or(INT64_MAX);
+  if (is_valid && now < renew_at_ms_) return *current_;
+  StoreResult<Credentials> found = find_credentials(options_, context_);
+  renew_at_ms_ = now + retry_ms;
+  if (found) {
+    current_ = *found;
+    renew_at_ms_ = std::max(renew_at_ms_, found->expires_ms ? *found->expires_ms - period_ms : now + period_ms);
+  } else if (is_valid) {
+    return *current_;
+  }
+  return found;
+}
+
+void CredentialCache::invalidate() {
+  const std::scoped_lock lock(mutex_);
+  current_.reset();
+}
+
+}  // namespace highwater::object_store

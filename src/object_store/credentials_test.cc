@@ -1,0 +1,158 @@
+// No case opens a socket: the context's functions answer.
+#include "object_store/credentials.h"
+
+#include <doctest/doctest.h>
+#include <fmt/core.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "http/url.h"
+
+namespace highwater::object_store {
+namespace {
+
+constexpr std::int64_t minute = 60'000;
+constexpr const char* roles_url = "http://127.0.0.1:2/latest/meta-data/iam/security-credentials/";
+
+struct Host {
+  Host() {
+    REQUIRE(mkdtemp(home.data()) != nullptr);
+    std::filesystem::create_directory(home + "/.aws");
+    variables = {{"HOME", home},
+                 {"AWS_ENDPOINT_URL_STS", "http://127.0.0.1:1"},
+                 {"AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://127.0.0.1:2/"}};
+    responses["http://127.0.0.1:1/"] = {
+        .body =
+            "<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
+            "<Expiration>1970-01-01T01:00:00.000Z</Expiration>"};
+  }
+  ~Host() { std::filesystem::remove_all(home); }
+
+  static http::Response json_with(std::string_view key_id) {
+    return {
+        .body = fmt::format(
+            R"({{"AccessKeyId":"{}","SecretAccessKey":"s","Token":"t","Expiration":"1970-01-01T01:00:00Z"}})", key_id)};
+  }
+  void give_instance_role() {
+    responses["http://127.0.0.1:2/latest/api/token"] = {.body = "session"};
+    responses[roles_url] = {.body = "worker\n"};
+    responses[roles_url + std::string("worker")] = json_with("instance");
+  }
+  std::string save(const std::string& name, std::string_view text) const {
+    std::ofstream(home + "/" + name) << text;
+    return home + "/" + name;
+  }
+  CredentialContext context() {
+    const auto send = [this](const http::ClientRequest& request) -> Result<http::Response, http::ClientError> {
+      std::string& line = sent.emplace_back(fmt::format("{} {} {}", request.method, request.url, request.body));
+      for (const http::Field& field : request.headers) line += fmt::format(" {}: {}", field.name, field.value);
+      REQUIRE(http::Url::parse(request.url).value().is_loopback());
+      if (responses.contains(request.url)) return responses[request.url];
+      return std::unexpected(http::ClientError{http::ClientError::Kind::unreachable, "refused"});
+    };
+    return {[this](const char* name) { return variables[name]; }, send, send, [this] { return now; }};
+  }
+  std::string found() {
+    const auto credentials = find_credentials(options, context());
+    return credentials ? credentials->key_id : credentials.error().text;
+  }
+
+  std::string home = std::filesystem::temp_directory_path() / "home-XXXXXX";
+  std::map<std::string, std::string> variables;
+  std::map<std::string, http::Response> responses;
+  std::vector<std::string> sent;
+  std::int64_t now = 0;
+  CredentialOptions options{.region = "eu-west-1"};
+};
+
+TEST_CASE_FIXTURE(Host, "each source of the chain hides the later ones") {
+  CHECK(found().starts_with("no credentials"));
+  give_instance_role();
+  CHECK(found() == "instance");
+  CHECK(sent.back().contains("X-aws-ec2-metadata-token: session"));
+
+  variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://127.0.0.1:3/full";
+  variables["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = save("pod", "pod-token\n");
+  responses["http://127.0.0.1:3/full"] = json_with("pod");
+  CHECK(found() == "pod");
+  CHECK(sent.back().ends_with("Authorization: pod-token"));
+  variables["AWS_CONTAINER_SERVICE_ENDPOINT"] = "http://127.0.0.1:3";
+  variables["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] = "/task";
+  responses["http://127.0.0.1:3/task"] = json_with("task");
+  CHECK(found() == "task");
+
+  save(".aws/credentials", "[default]\naws_access_key_id=file\naws_secret_access_key=s\n");
+  CHECK(found() == "file");
+
+  variables["AWS_WEB_IDENTITY_TOKEN_FILE"] = save("token", "a.b+c\n");
+  variables["AWS_ROLE_ARN"] = "arn:role";
+  CHECK(found() == "role");
+  CHECK(sent.back().contains("Action=AssumeRoleWithWebIdentity&RoleArn=arn%3Arole&RoleSessionName=highwater"));
+  CHECK((sent.back().contains("WebIdentityToken=a.b%2Bc ") && !sent.back().contains("Authorization")));
+
+  variables["AWS_ACCESS_KEY_ID"] = "variable";
+  CHECK(found().starts_with("set both"));
+  variables["AWS_SECRET_ACCESS_KEY"] = "s";
+  CHECK(found() == "variable");
+  options.source = CredentialSource::instance;
+  CHECK(found() == "instance");
+  options.keys = {"given", "s"};
+  CHECK(found() == "given");
+}
+
+TEST_CASE_FIXTURE(Host, "a configured source that fails is not replaced by another identity") {
+  give_instance_role();
+  SUBCASE("profile") { variables["AWS_PROFILE"] = "missing"; }
+  SUBCASE("single sign-on") { save(".aws/config", "[default]\nsso_session = company\n"); }
+  SUBCASE("damaged file") { save(".aws/credentials", "[default]\nhunter2\n"); }
+  SUBCASE("container") { variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://127.0.0.1:3/"; }
+  SUBCASE("token file") {
+    variables["AWS_WEB_IDENTITY_TOKEN_FILE"] = home + "/missing";
+    variables["AWS_ROLE_ARN"] = "arn";
+  }
+  CHECK(!find_credentials(options, context()));
+  CHECK(!found().contains("hunter2"));
+}
+
+TEST_CASE_FIXTURE(Host, "the metadata service can be switched off, and so can its first version") {
+  give_instance_role();
+  responses["http://127.0.0.1:2/latest/api/token"].status = 403;
+  CHECK(found() == "instance");
+  variables["AWS_EC2_METADATA_V1_DISABLED"] = "true";
+  CHECK(found().contains("returned 403"));
+  variables["AWS_EC2_METADATA_DISABLED"] = "TRUE";
+  sent.clear();
+  CHECK((found().starts_with("no credentials") && sent.empty()));
+}
+
+TEST_CASE_FIXTURE(Host, "a profile assumes its role with its source's keys, in files as editors save them") {
+  save(".aws/config",
+       "\xEF\xBB\xBF[profile app] # comment\r\nrole_arn = arn ; comment\r\nsource_profile=base\r\nexternal_id=x\r\n"
+       "s3 =\r\n  role_arn = other\r\n[profile loop]\r\nrole_arn=arn\r\nsource_profile=loop\r\n");
+  save(".aws/credentials", "; comment\n[ base ]\nAWS_ACCESS_KEY_ID = base\naws_secret_access_key = a#b=\n");
+  variables["AWS_PROFILE"] = "app";
+  CHECK(found() == "role");
+  CHECK(sent.back().contains("Action=AssumeRole&ExternalId=x&RoleArn=arn&"));
+  CHECK(sent.back().contains("Credential=base/19700101/eu-west-1/sts/aws4_request"));
+  variables["AWS_PROFILE"] = "base";
+  CHECK(find_credentials(options, context()).value().secret == "a#b=");
+  variables["AWS_PROFILE"] = "loop";
+  CHECK(found().contains("name each other"));
+}
+
+TEST_CASE_FIXTURE(Host, "credentials are renewed early, and outlast an outage of STS until they expire") {
+  CredentialCache cache({.keys = {"given", "s"}, .role = Role{"arn"}, .region = "r"}, context());
+  CHECK(cache.get().value().key_id == "role");
+  now = 54 * minute;
+  CHECK((cache.get() && sent.size() == 1));
+  responses["http://127.0.0.1:1/"].status = 503;
+  now = 56 * minute;
+  CHECK((cache.get() && cache.get() && sent.size() == 2));
+  now = 60 * minute;
+  CHECK(cache.get().error().is_retriable());
+}
+
+}  // namespace
+}  // namespace highwater::object_store

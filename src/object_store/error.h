@@ -1,0 +1,32 @@
+// Why a request to an object store, or for its credentials, failed.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "foundation/base/result.h"
+#include "foundation/base/time.h"
+
+namespace highwater::object_store {
+
+struct Error {
+  enum class Kind : std::uint8_t {
+    unreachable,  // no response; the request may be repeated
+    transient,    // a response that asks for the request again
+    denied,       // a permission is missing
+    failed,
+  };
+  Kind kind = Kind::failed;
+  std::string text;  // has no secret
+  Duration retry_after;
+
+  bool is_retriable() const { return kind == Kind::unreachable || kind == Kind::transient; }
+};
+
+template <class T = void>
+using StoreResult = Result<T, Error>;
+
+inline std::unexpected<Error> failed(std::string text) { return std::unexpected(Error{.text = std::move(text)}); }
+
+}  // namespace highwater::object_store

@@ -1,0 +1,198 @@
+#include "object_store/s3.h"
+
+#include <fmt/core.h>
+#include <openssl/evp.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "foundation/crypto/base64.h"
+#include "http/url.h"
+
+namespace highwater::object_store {
+namespace {
+
+Parameters customer_key_headers(const std::string& key) {
+  if (key.empty()) return {};
+  std::string digest(16, '\0');
+  EVP_Digest(key.data(), key.size(), reinterpret_cast<unsigned char*>(digest.data()), nullptr, EVP_md5(), nullptr);
+  return {{"x-amz-server-side-encryption-customer-algorithm", "AES256"},
+          {"x-amz-server-side-encryption-customer-key", crypto::encode_base64(key)},
+          {"x-amz-server-side-encryption-customer-key-md5", crypto::encode_base64(digest)}};
+}
+
+class Bucket final : public Store {
+ public:
+  Bucket(S3Options options, http::Url url, const http::ClientOptions& client, CredentialContext context)
+      : options_(std::move(options)),
+        url_(std::move(url)),
+        key_headers_(customer_key_headers(options_.customer_key)),
+        client_(client),
+        now_ms_(context.now_ms),
+        credentials_(options_.credentials, std::move(context)) {}
+
+  StoreResult<bool> create(const std::string& key, std::string_view bytes) override {
+    AwsRequest request{.method = "PUT", .key = key, .headers = object_headers(), .body = bytes};
+    request.headers["if-none-match"] = "*";
+    HW_ASSIGN(const http::Response response, send(request));
+    if (!response.ok() && response.status != 412) return refusal(response, key, "s3:PutObject");
+    return response.ok();
+  }
+
+  StoreResult<std::optional<std::string>> get(const std::string& key, std::optional<Range> range) override {
+    AwsRequest request{.method = "GET", .key = key, .headers = key_headers_};
+    if (range) request.headers["range"] = fmt::format("bytes={}-{}", range->first, range->first + range->size - 1);
+    HW_ASSIGN(http::Response response, send(request));
+    if (range && response.status == 416) return std::string();
+    // A server may ignore the range.
+    if (range && response.status == 200)
+      return response.body.substr(std::min<std::size_t>(range->first, response.body.size()), range->size);
+    if (response.ok()) return std::move(response.body);
+    if (error_code(response) == "NoSuchKey") return std::nullopt;
+    return refusal(response, key, "s3:GetObject");
+  }
+
+  StoreResult<> remove(const std::string& key) override {
+    HW_ASSIGN(const http::Response response, send({.method = "DELETE", .key = key}));
+    if (response.ok() || error_code(response) == "NoSuchKey") return {};
+    return refusal(response, key, "s3:DeleteObject");
+  }
+
+  StoreResult<Listing> list(const std::string& prefix, const std::string& after) override {
+    constexpr int requests_max = 1000;
+    AwsRequest request{.method = "GET", .query = {{"list-type", "2"}, {"prefix", prefix}}};
+    if (!after.empty()) request.query["start-after"] = after;
+    Listing listing;
+    // A page may be short or empty where a versioned bucket has many delete markers.
+    for (int sent = 0; sent < requests_max; ++sent) {
+      HW_ASSIGN(const http::Response response, send(request));
+      if (!response.ok() || !response.body.contains("<ListBucketResult"))
+        return refusal(response, prefix, "s3:ListBucket");
+      for (std::string& key : xml_texts(response.body, "Key"))
+        if (key > after) listing.keys.push_back(std::move(key));
+      std::ranges::sort(listing.keys);
+      const std::string token = xml_text(response.body, "NextContinuationToken");
+      listing.is_complete = token.empty() && listing.keys.size() <= page_keys;
+      if (listing.keys.size() > page_keys) listing.keys.resize(page_keys);
+      if (token.empty() || listing.keys.size() == page_keys) return listing;
+      request.query["continuation-token"] = token;
+    }
+    return failed(fmt::format("{}: the listing did not end after {} requests", prefix, requests_max));
+  }
+
+  StoreResult<std::string> begin_upload(const std::string& key) override {
+    HW_ASSIGN(const http::Response response,
+              send({.method = "POST", .key = key, .query = {{"uploads", ""}}, .headers = object_headers()}));
+    std::string id = response.ok() ? xml_text(response.body, "UploadId") : "";
+    if (id.empty()) return refusal(response, key, "s3:PutObject");
+    return id;
+  }
+
+  StoreResult<std::optional<std::string>> put_part(const std::string& key, const std::string& upload,
+                                                   std::size_t number, std::string_view bytes) override {
+    HW_ASSIGN(const http::Response response,
+              send({.method = "PUT",
+                    .key = key,
+                    .query = {{"partNumber", std::to_string(number)}, {"uploadId", upload}},
+                    .headers = key_headers_,
+                    .body = bytes}));
+    if (error_code(response) == "NoSuchUpload") return std::nullopt;
+    const auto etag = response.header("ETag");
+    if (!response.ok() || !etag) return refusal(response, key, "s3:PutObject");
+    return std::string(*etag);
+  }
+
+  StoreResult<bool> complete_upload(const std::string& key, const std::string& upload,
+                                    std::span<const std::string> receipts) override {
+    const std::string xml = completion_xml(receipts);
+    HW_ASSIGN(
+        http::Response response,
+        send({.method = "POST", .key = key, .query = {{"uploadId", upload}}, .headers = key_headers_, .body = xml}));
+    if (error_code(response) == "NoSuchUpload") {
+      HW_ASSIGN(response, send({.method = "HEAD", .key = key, .headers = key_headers_}));
+      if (response.ok() || response.status == 404) return response.ok();
+      return refusal(response, key, "s3:GetObject");
+    }
+    // A completion may fail after its status 200 was sent.
+    if (!response.ok() || !response.body.contains("<CompleteMultipartUploadResult"))
+      return refusal(response, key, "s3:PutObject");
+    return true;
+  }
+
+  StoreResult<> abort_upload(const std::string& key, const std::string& upload) override {
+    HW_ASSIGN(const http::Response response,
+              send({.method = "DELETE", .key = key, .query = {{"uploadId", upload}}}, Duration::from_seconds(2)));
+    if (response.ok() || error_code(response) == "NoSuchUpload") return {};
+    return refusal(response, key, "s3:AbortMultipartUpload");
+  }
+
+ private:
+  Parameters object_headers() const {
+    Parameters headers = key_headers_;
+    if (!options_.encryption.empty()) headers["x-amz-server-side-encryption"] = options_.encryption;
+    if (!options_.kms_key_id.empty()) headers["x-amz-server-side-encryption-aws-kms-key-id"] = options_.kms_key_id;
+    if (!options_.acl.empty()) headers["x-amz-acl"] = options_.acl;
+    return headers;
+  }
+
+  std::unexpected<Error> refusal(const http::Response& response, std::string_view key, std::string_view permission) {
+    Error error = error_of("S3", response);
+    error.text = fmt::format("{}: {}", key, error.text);
+    if (error.kind == Error::Kind::denied) error.text += fmt::format(" (the request needs {})", permission);
+    if (const auto region = response.header("x-amz-bucket-region"); region && *region != options_.region)
+      error.text += fmt::format(" (the bucket's {} is {})", options_.region_setting, printable(region->substr(0, 64)));
+    if (const std::string code = error_code(response); code == "ExpiredToken" || code == "TokenRefreshRequired") {
+      credentials_.invalidate();
+      const bool can_change = options_.credentials.keys.key_id.empty() || options_.credentials.role;
+      if (can_change) error.kind = Error::Kind::transient;
+    }
+    return std::unexpected(std::move(error));
+  }
+
+  StoreResult<http::Response> send(const AwsRequest& request, std::optional<Duration> timeout = {}) {
+    HW_ASSIGN(const Credentials credentials, credentials_.get());
+    const std::string path = url_.target + "/" + encode_key(request.key);
+    auto response = client_.send(
+        {.method = request.method,
+         .url = url_.origin() + path + (request.query.empty() ? "" : "?") + encode_parameters(request.query),
+         .headers = sign(request, url_.authority(), path, credentials, {options_.region, "s3", now_ms_()}),
+         .body = request.body,
+         .timeout = timeout,
+         .is_cancelled = options_.is_cancelled});
+    if (!response) return std::unexpected(error_of(response.error()));
+    return std::move(*response);
+  }
+
+  S3Options options_;
+  http::Url url_;  // of the bucket
+  Parameters key_headers_;
+  http::Client client_;
+  std::function<std::int64_t()> now_ms_;
+  CredentialCache credentials_;
+};
+
+}  // namespace
+
+StoreResult<std::unique_ptr<Store>> open_s3(S3Options options) {
+  const http::ClientOptions client{.tls = options.tls,
+                                   .proxy = options.proxy,
+                                   .timeout = Duration::from_seconds(300),
+                                   .response_bytes = Store::get_bytes_max};
+  CredentialContext context = system_context(client, options.is_cancelled);
+  std::string endpoint = options.url;
+  for (const char* name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"})
+    if (endpoint.empty()) endpoint = context.variable(name);
+  auto url = http::Url::parse(endpoint.empty() ? aws_endpoint("s3", options.region) : endpoint);
+  if (!url) return failed("the address of S3: " + url.error().text);
+  url->target.erase(url->target.find_last_not_of('/') + 1);
+  if (options.is_path_style || url->has_numeric_host()) {
+    url->target += "/" + options.bucket;
+  } else {
+    url->host = options.bucket + "." + url->host;
+  }
+  options.credentials.region = options.region;
+  return std::make_unique<Bucket>(std::move(options), std::move(*url), client, std::move(context));
+}
+
+}  // namespace highwater::object_store

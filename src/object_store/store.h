@@ -1,0 +1,55 @@
+// Objects in S3 or in a local directory. Every call blocks, makes one attempt, and is safe on any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "object_store/error.h"
+
+namespace highwater::object_store {
+
+struct Range {
+  std::uint64_t first = 0;
+  std::uint64_t size = 0;  // not 0
+};
+
+struct Listing {
+  std::vector<std::string> keys;  // in byte order
+  bool is_complete = true;        // otherwise `keys` has `page_keys` elements, and more may follow
+};
+
+// A key is a relative path. It is not encoded.
+class Store {
+ public:
+  static constexpr std::size_t page_keys = 1000;
+  static constexpr std::size_t get_bytes_max = 64 << 20;
+
+  virtual ~Store() = default;
+
+  // Atomic and durable. False if the object exists.
+  virtual StoreResult<bool> create(const std::string& key, std::string_view bytes) = 0;
+  // Nothing if the object does not exist. A range is cut at the object's end.
+  virtual StoreResult<std::optional<std::string>> get(const std::string& key, std::optional<Range> range) = 0;
+  // Succeeds if the object does not exist.
+  virtual StoreResult<> remove(const std::string& key) = 0;
+  // The keys that begin with `prefix` and are greater than `after`.
+  virtual StoreResult<Listing> list(const std::string& prefix, const std::string& after) = 0;
+
+  // An upload is invisible until it is completed. Returns its id.
+  virtual StoreResult<std::string> begin_upload(const std::string& key) = 0;
+  // Numbers begin at 1. Returns the part's receipt, or nothing if the upload does not exist.
+  virtual StoreResult<std::optional<std::string>> put_part(const std::string& key, const std::string& upload,
+                                                           std::size_t number, std::string_view bytes) = 0;
+  // Atomic and idempotent; replaces the object. False if neither the upload nor the object exists.
+  virtual StoreResult<bool> complete_upload(const std::string& key, const std::string& upload,
+                                            std::span<const std::string> receipts) = 0;
+  // Waits for at most two seconds.
+  virtual StoreResult<> abort_upload(const std::string& key, const std::string& upload) = 0;
+};
+
+}  // namespace highwater::object_store
