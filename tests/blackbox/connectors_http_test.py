@@ -1,7 +1,6 @@
 """The Elasticsearch, HTTP, S3 and HDFS sinks against servers that inject errors. tests/interop/connect has the real servers."""
 
 import json
-import os
 import re
 import unittest
 from pathlib import Path
@@ -21,8 +20,6 @@ TREE = Path(__file__).parents[2]
 class Sinks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        for name in [name for name in os.environ if name.startswith("AWS_")]:
-            del os.environ[name]
         cls.platform = platform = cls.enterClassContext(Platform(BINARY))
         cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("sinks")))
 
@@ -170,6 +167,22 @@ class Sinks(unittest.TestCase):
             self.platform.tool("consumer-groups", "--group", f"connect-{name}", "--reset-offsets", "--to-earliest", "--all-topics", "--execute")
             self.lab.worker.put(path_of(name, "resume"))
             self.lab.wait("the file again", lambda store=store: list(data_files(store).values()) == [[0, 1]])
+
+    def test_s3_goes_on_without_the_permission_to_delete(self):
+        bucket = Bucket()
+        server = self.mock(lambda request: s3_error(403, "AccessDenied") if request.method == "DELETE" else bucket(request))
+        self.feed("undeletable", s3(server.url), numbered(6))
+        self.lab.wait("the files", lambda: sorted(data_files(bucket).values()) == [[0, 1], [2, 3], [4, 5]])
+        self.assertIn("needs s3:DeleteObject", self.lab.worker.output)
+
+    def test_s3_assumes_its_role_again_when_the_token_has_expired(self):
+        bucket = Bucket()
+        sts = self.mock(lambda _: (200, f"<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>{len(sts.requests)}<"))
+        server = self.mock(bucket, ("partNumber", s3_error(400, "ExpiredToken")))
+        self.feed("assumed", s3(server.url) | {"s3.credentials.provider.class": "AwsAssumeRoleCredentialsProvider", "highwater.sts.url": sts.url,
+                                               "s3.credentials.provider.sts.role.arn": "arn"}, numbered(2))
+        self.lab.wait("the file", lambda: list(data_files(bucket).values()) == [[0, 1]])
+        self.assertEqual([request.headers["x-amz-security-token"] for request in server.seen("partNumber")], ["1", "2"])
 
     def test_s3_without_credentials_sends_nothing_and_its_errors_hide_the_request(self):
         server = self.mock(s3_error(403, "SignatureDoesNotMatch"))

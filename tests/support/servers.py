@@ -11,6 +11,10 @@ from waiting import PATIENCE
 
 
 RESERVATIONS = []
+# A sink without keys must find neither the developer's AWS credentials nor an instance's metadata service.
+for _name in [name for name in os.environ if name.startswith("AWS_")]:
+    del os.environ[_name]
+os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
 
 
 def reserve(port):

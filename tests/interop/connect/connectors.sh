@@ -8,5 +8,6 @@ if ! { compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && jars=$(tes
   exit 0
 fi
 python3 $here/real_targets_test.py
+python3 $here/minio_access_test.py
 python3 $here/debezium_events.py --jars "$jars"
 python3 $here/package_pipeline.py

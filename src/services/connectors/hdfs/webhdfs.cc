@@ -104,7 +104,7 @@ class FileSystem final : public storage::Store {
 
   TaskResult<> remove(const std::string& path) override { return expect_ok(call("DELETE", path, "DELETE")); }
 
-  TaskResult<std::vector<std::string>> list(const std::string& directory) override {
+  TaskResult<std::vector<std::string>> list(const std::string& directory, const std::string& /*after*/) override {
     const auto response = call("GET", directory, "LISTSTATUS");
     std::vector<std::string> names;
     if (response && exception_of(*response) == "FileNotFoundException") return names;

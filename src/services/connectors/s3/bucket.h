@@ -1,5 +1,4 @@
 // An S3 bucket as a Store. Every file is a multipart upload, which stays invisible until it is completed.
-// Credentials come from the connector's keys or the AWS_* environment variables, never from the network.
 #pragma once
 
 #include <memory>

@@ -1,1 +1,1 @@
-highwater_connector(s3 DEPS services/connectors/web services/connectors/storage)
+highwater_connector(s3 DEPS object_store services/connectors/web services/connectors/storage)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "foundation/json/json.h"
 
@@ -11,6 +12,9 @@ namespace highwater::connect::storage {
 namespace {
 
 constexpr int commit_format = 1;
+constexpr std::int64_t number_limit = INT64_MAX / 4;
+
+std::string name_of(std::int64_t number) { return fmt::format("{:019}", number); }
 
 std::string encode_commit(std::span<const Upload> uploads, const kafka::Position& next) {
   Json commit = Json::object({{"format", commit_format}, {"next_offset", next.offset}, {"topic_id", next.topic_id}});
@@ -37,19 +41,38 @@ std::unexpected<TaskError> overtaken(const std::string& directory) {
 
 }  // namespace
 
-std::string CommitLog::path_of(std::int64_t number) const { return fmt::format("{}/{:019}", directory_, number); }
+std::string CommitLog::path_of(std::int64_t number) const { return directory_ + "/" + name_of(number); }
 std::string CommitLog::staging_of(std::int64_t number) const {
   return fmt::format("{}/staging-{}", directory_, number);
 }
 
+TaskResult<CommitLog::Page> CommitLog::list_from(std::int64_t first) {
+  HW_ASSIGN(const auto names, store_->list(directory_, first == 0 ? "" : name_of(first - 1)));
+  Page page;
+  for (const std::string& name : names) {
+    const auto number = whole_number<std::int64_t>(name);
+    if (number && *number >= first && *number < number_limit) page.numbers.push_back(*number);
+  }
+  std::ranges::sort(page.numbers);
+  page.is_last = names.size() < Store::page_names || page.numbers.size() <= 2;
+  return page;
+}
+
 TaskResult<std::vector<std::int64_t>> CommitLog::list_numbers() {
-  const auto names = store_->list(directory_);
-  if (!names) return std::unexpected(names.error());
-  std::vector<std::int64_t> numbers;
-  for (const std::string& name : *names)
-    if (const auto number = whole_number<std::int64_t>(name); number && *number < INT64_MAX) numbers.push_back(*number);
-  std::ranges::sort(numbers);
-  return numbers;
+  HW_ASSIGN(Page page, list_from(first_listed_));
+  // A store cannot list backwards. The distance doubles until it passes the end, and is then halved.
+  for (std::int64_t skip = 0; !page.is_last;) {
+    const std::int64_t first = page.numbers[page.numbers.size() - 2] + skip;
+    HW_ASSIGN(Page later, list_from(first));
+    if (later.numbers.size() < 2 && skip > 0) {
+      skip /= 2;
+      continue;
+    }
+    page = std::move(later);
+    first_listed_ = first;
+    skip = std::min(2 * skip + static_cast<std::int64_t>(Store::page_names), number_limit);
+  }
+  return std::move(page.numbers);
 }
 
 TaskResult<std::optional<kafka::Position>> CommitLog::recover() {
@@ -63,12 +86,11 @@ TaskResult<std::optional<kafka::Position>> CommitLog::recover() {
   const auto next_offset = commit["next_offset"].as_int();
   if (commit["format"].as_int() != commit_format || !next_offset)
     return fatal(fmt::format("{} is damaged or was written by a later release", path_of(numbers->back())));
-  if (numbers->size() > 1) {
-    if (auto finished = finish(uploads_of(commit), *numbers); !finished) return std::unexpected(finished.error());
-  }
+  const kafka::Position next{commit["topic_id"].text(), *next_offset};
   next_number_ = numbers->back() + 1;
   is_empty_ = false;
-  return kafka::Position{commit["topic_id"].text(), *next_offset};
+  if (numbers->size() > 1) HW_TRY(finish(uploads_of(commit), *numbers, next));
+  return next;
 }
 
 TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t first_offset,
@@ -84,7 +106,7 @@ TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t fir
   if (!numbers) return std::unexpected(numbers.error());
   if (numbers->empty() || numbers->back() != next_number_) return overtaken(directory_);
   ++next_number_;
-  return finish(uploads, *numbers);
+  return finish(uploads, *numbers, next);
 }
 
 TaskResult<> CommitLog::create(std::int64_t number, std::span<const Upload> uploads, const kafka::Position& next) {
@@ -93,7 +115,8 @@ TaskResult<> CommitLog::create(std::int64_t number, std::span<const Upload> uplo
   return *created ? TaskResult<>() : overtaken(directory_);
 }
 
-TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const std::int64_t> numbers) {
+TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const std::int64_t> numbers,
+                               const kafka::Position& next) {
   for (const Upload& upload : uploads) {
     const auto published = store_->publish(upload);
     if (!published) return std::unexpected(published.error());
@@ -106,7 +129,10 @@ TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const 
   }
   if (auto removed = store_->remove_staging(staging_of(numbers.back())); !removed) return removed;
   for (const std::int64_t number : numbers.first(numbers.size() - 1))
-    if (auto removed = store_->remove(path_of(number)); !removed) return removed;
+    if (store_->can_remove()) HW_TRY(store_->remove(path_of(number)));
+  if (store_->can_remove() || uploads.empty()) return {};
+  HW_TRY(create(next_number_, {}, next));
+  first_listed_ = next_number_++;
   return {};
 }
 

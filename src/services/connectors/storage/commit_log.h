@@ -2,7 +2,8 @@
 //
 // A commit is a numbered JSON file with the next position and the uploads to publish. Creating it is the commit point
 // and fails if the number is taken, which stops a task that has lost the partition. The previous commit is removed once
-// the uploads are published, so a single commit in the directory is a finished one.
+// the uploads are published, so a single commit in the directory is a finished one. Where nothing may be
+// removed, a further commit without uploads shows that instead.
 #pragma once
 
 #include <cstdint>
@@ -29,13 +30,21 @@ class CommitLog {
  private:
   std::string path_of(std::int64_t number) const;
   std::string staging_of(std::int64_t number) const;
+  struct Page {
+    std::vector<std::int64_t> numbers;  // sorted
+    bool is_last = true;
+  };
+  TaskResult<Page> list_from(std::int64_t first);
+  // The highest numbers. There are at least two if the directory has two.
   TaskResult<std::vector<std::int64_t>> list_numbers();
   TaskResult<> create(std::int64_t number, std::span<const Upload> uploads, const kafka::Position& next);
-  TaskResult<> finish(std::span<const Upload> uploads, std::span<const std::int64_t> numbers);
+  TaskResult<> finish(std::span<const Upload> uploads, std::span<const std::int64_t> numbers,
+                      const kafka::Position& next);
 
   Store* store_;
   std::string directory_;
   std::int64_t next_number_ = 1;
+  std::int64_t first_listed_ = 0;  // lower numbers are left in the directory
   bool is_empty_ = true;
 };
 

@@ -1,6 +1,7 @@
 #include "services/connectors/storage/commit_log.h"
 
 #include <doctest/doctest.h>
+#include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
@@ -35,10 +36,13 @@ class MemoryStore final : public Store {
     commits.erase(path);
     return {};
   }
-  TaskResult<std::vector<std::string>> list(const std::string& directory) override {
+  bool can_remove() const override { return may_remove; }
+  TaskResult<std::vector<std::string>> list(const std::string& directory, const std::string& after) override {
     if (calls_left-- <= 0) return retriable("down");
     std::vector<std::string> names;
-    for (const auto& [path, bytes] : commits) names.push_back(path.substr(directory.size() + 1));
+    for (auto each = commits.upper_bound(directory + "/" + after); each != commits.end() && names.size() < page_names;
+         ++each)
+      names.push_back(each->first.substr(directory.size() + 1));
     return names;
   }
 
@@ -50,6 +54,7 @@ class MemoryStore final : public Store {
 
   int calls_left = 1000;
   int last_id = 0;
+  bool may_remove = true;
   std::map<std::string, std::string> staged, published, commits;
 };
 
@@ -75,15 +80,19 @@ void copy_letters(MemoryStore& store, std::size_t size) {
 }
 
 TEST_CASE("after failures at any two calls, files of other sizes continue without a gap or a repeat") {
+  bool may_remove = true;
+  SUBCASE("old commits are removed") {}
+  SUBCASE("old commits stay") { may_remove = false; }
   for (int first = 0; first < 20; ++first) {
     for (int second = 0; second < 12; ++second) {
       MemoryStore store;
+      store.may_remove = may_remove;
       for (const auto& [calls, size] : {std::pair(first, 2U), {second, 1U}, {1000, 3U}}) {
         store.calls_left = calls;
         copy_letters(store, size);
       }
       CHECK(store.content() == letters);
-      CHECK(store.commits.size() == 1);
+      CHECK((store.commits.size() == 1) == may_remove);
     }
   }
 }
@@ -111,6 +120,23 @@ TEST_CASE("published files may be removed, but a lost upload is reported") {
   store.staged.clear();
   store.calls_left = 1000;
   CHECK(!log.recover().error().is_retriable());
+}
+
+TEST_CASE("the last of many commits that could not be removed is found with few requests") {
+  for (const int count : {999, 1000, 1001, 1998, 1999, 2000, 100'000}) {
+    MemoryStore store;
+    store.may_remove = false;
+    for (int number = 0; number < count; ++number)
+      store.commits[fmt::format("log/{:019}", number)] = fmt::format(R"({{"format":1,"next_offset":{}}})", number);
+    store.calls_left = 40;
+    CommitLog log(store, "log");
+    CHECK(log.recover().value().value_or(kafka::Position()).offset == count - 1);
+    store.calls_left = 20;
+    CHECK(commit_letters(store, log, 0, 1));
+    store.published.clear();
+    store.calls_left = 40;
+    CHECK(CommitLog(store, "log").recover().value() == kafka::Position{"id", 2});
+  }
 }
 
 TEST_CASE("any value is one name in a path") {

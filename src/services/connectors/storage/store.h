@@ -24,6 +24,7 @@ class Store {
   static constexpr std::size_t max_parts = 10'000;
   static constexpr std::size_t max_path_bytes = 1024;
   static constexpr std::size_t max_name_bytes = 255;
+  static constexpr std::size_t page_names = 1000;
 
   virtual ~Store() = default;
 
@@ -39,8 +40,10 @@ class Store {
   virtual TaskResult<bool> create(const std::string& path, std::string_view bytes, const std::string& staging) = 0;
   virtual TaskResult<std::optional<std::string>> read(const std::string& path) = 0;
   virtual TaskResult<> remove(const std::string& path) = 0;
-  // The names in a directory of at most 1000 entries, which need not exist.
-  virtual TaskResult<std::vector<std::string>> list(const std::string& directory) = 0;
+  // False once remove() has found the permission missing, which is no error.
+  virtual bool can_remove() const { return true; }
+  // The names after `after` in a directory, which need not exist: all, or at least the first `page_names`.
+  virtual TaskResult<std::vector<std::string>> list(const std::string& directory, const std::string& after) = 0;
 };
 
 }  // namespace highwater::connect::storage

@@ -1,0 +1,15 @@
+// The keys of Confluent's S3 sink that say where the bucket is and how to use it.
+#pragma once
+
+#include <vector>
+
+#include "object_store/s3.h"
+#include "services/connect/api/config.h"
+
+namespace highwater::connect::s3 {
+
+std::vector<ConfigKey> with_access_keys(const std::vector<ConfigKey>& others);
+void validate_access(Config& config);
+Result<object_store::S3Options> access_options(const Config& config);
+
+}  // namespace highwater::connect::s3

@@ -1,0 +1,100 @@
+"""The object store client against MinIO: TLS, encryption, roles and missing permissions. HIGHWATER names the broker's binary."""
+
+import base64
+import json
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+import urllib.parse
+from xml.etree import ElementTree
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
+
+from targets import Minio  # noqa: E402
+
+from certificates import Authority  # noqa: E402
+from connector_lab import PLAIN, Lab, worker_settings  # noqa: E402
+from services import Platform  # noqa: E402
+from waiting import PATIENCE  # noqa: E402
+
+BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
+
+
+class SecureMinio(Minio):
+    def __init__(self):
+        super().__init__()
+        self.authority = Authority(f"{self.folder}/authority")
+        identity = self.authority.issue("/CN=localhost")
+        os.makedirs(f"{self.folder}/.minio/certs")
+        for name in ("private.key", "public.crt"):
+            shutil.copy(identity, f"{self.folder}/.minio/certs/{name}")
+        subprocess.run(["openssl", "x509", "-in", identity, "-out", f"{self.folder}/.minio/certs/public.crt"], check=True)
+        self.url = f"https://127.0.0.1:{self.port}"
+        self.ca = self.authority.certificate
+
+    def signed(self, target, *options):
+        return super().signed(target, "--cacert", self.authority.certificate, *options)
+
+
+class Access(unittest.TestCase):
+    def start(self, minio):
+        self.minio = self.enterContext(minio)
+        platform = self.enterContext(Platform(BINARY))
+        self.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("access") | {"highwater.file.allowed.paths": minio.folder}))
+
+    def archive(self, name, settings):
+        self.lab.produce(name, [("k", {"n": n}) for n in range(4)])
+        self.lab.create_sink(name, PLAIN | self.minio.sink("json") | {"flush.size": 2} | settings)
+
+    def wait_for_numbers(self, name, count, *options):
+        paths = self.lab.wait("the files", lambda: len(found := self.minio.paths(f"topics/{name}")) == count // 2 and found, interval=0.2)
+        self.assertEqual([json.loads(line)["n"] for path in paths for line in self.minio.read(path, *options).splitlines()], list(range(count)))
+        return paths
+
+    def test_the_contract_of_a_store(self):
+        with Minio() as minio:
+            variables = {"STORE_URL": minio.url, "AWS_ACCESS_KEY_ID": minio.KEY, "AWS_SECRET_ACCESS_KEY": minio.SECRET}
+            subprocess.run([os.path.join(os.path.dirname(BINARY), "object_store_test")], env=os.environ | variables, check=True, timeout=PATIENCE)
+
+    def test_tls_a_role_and_a_customer_key(self):
+        self.start(SecureMinio())
+        trusted = {f"s3.{key}": value for key, value in self.minio.authority.pem_settings().items()}
+        self.archive("role", trusted | {"s3.credentials.provider.class": "io.confluent.connect.s3.auth.AwsAssumeRoleCredentialsProvider",
+                                        "s3.credentials.provider.sts.role.arn": "arn:aws:iam::1:role/archive", "highwater.sts.url": self.minio.url})
+        self.wait_for_numbers("role", 4)
+
+        key = os.urandom(32)
+        self.archive("encrypted", trusted | {"s3.ssea.name": "AES256", "s3.sse.customer.key": base64.b64encode(key).decode()})
+        digest = subprocess.run(["openssl", "md5", "-binary"], input=key, capture_output=True, check=True).stdout
+        fields = {"algorithm": "AES256", "key": base64.b64encode(key).decode(), "key-md5": base64.b64encode(digest).decode()}
+        paths = self.wait_for_numbers("encrypted", 4, *(f"-Hx-amz-server-side-encryption-customer-{name}: {value}" for name, value in fields.items()))
+        self.assertRaises(subprocess.CalledProcessError, self.minio.read, paths[0])
+
+        other = Authority(f"{self.minio.folder}/other")
+        self.archive("untrusted", trusted | {"s3.ssl.truststore.location": other.certificate})
+        self.assertIn("certificate", self.lab.wait_for_failure("untrusted"))
+
+    def limited_to(self, *actions):
+        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]}]}
+        form = urllib.parse.urlencode({"Action": "AssumeRole", "Version": "2011-06-15", "Policy": json.dumps(policy)})
+        xml = ElementTree.fromstring(subprocess.run(
+            ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:sts", "-u", f"{Minio.KEY}:{Minio.SECRET}",
+             "-d", form, self.minio.url + "/"], check=True, capture_output=True, timeout=PATIENCE).stdout)
+        return {key: xml.findtext(".//{*}" + tag) for key, tag in
+                (("aws.access.key.id", "AccessKeyId"), ("aws.secret.access.key", "SecretAccessKey"), ("aws.session.token", "SessionToken"))}
+
+    def test_deleting_is_optional_and_a_missing_permission_is_named(self):
+        self.start(Minio())
+        self.archive("kept", self.limited_to("s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload"))
+        self.wait_for_numbers("kept", 4)
+        self.lab.worker.post("/connectors/kept/tasks/0/restart")
+        self.lab.produce("kept", [("k", {"n": n}) for n in range(4, 8)])
+        self.wait_for_numbers("kept", 8)
+        self.archive("denied", self.limited_to("s3:ListBucket", "s3:GetObject"))
+        self.assertIn("needs s3:PutObject", self.lab.wait_for_failure("denied"))
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")
