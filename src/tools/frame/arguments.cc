@@ -168,7 +168,8 @@ class ArgumentReader {
     std::string value;
     if (equals != std::string_view::npos) {
       value = word.substr(equals + 1);
-    } else if (at_ < words_.size() && (!words_[at_].starts_with('-') || whole_number<double>(words_[at_]))) {
+    } else if (at_ < words_.size() &&
+               (!words_[at_].starts_with('-') || words_[at_] == "-" || whole_number<double>(words_[at_]))) {
       value = words_[at_++];
     } else {
       return misread(fmt::format("argument {}: expected one argument", names(*rule)),
