@@ -77,6 +77,7 @@ class Http2Session final : public Session {
     bool expects_continue = false;
     bool has_sent_head = false;
     bool is_reset = false;
+    bool frames_lines = false;  // each line of the response ends a DATA frame
   };
   // Header blocks do not interleave, so there is at most one.
   struct Incoming {
@@ -131,7 +132,10 @@ class Http2Session final : public Session {
     }
     if (status.phase == Stream::Phase::pending) return;
     if (status.phase == Stream::Phase::aborted || dispatcher_.now() >= entry.deadline) return reset(id, entry);
-    if (!std::exchange(entry.has_sent_head, true)) submit_response(id, *entry.stream, status);
+    if (!std::exchange(entry.has_sent_head, true)) {
+      entry.frames_lines = entry.stream->head().header("Highwater-Framing") == "line";
+      submit_response(id, *entry.stream, status);
+    }
     if (status.queued == 0 && status.phase == Stream::Phase::streaming) return;
     entry.deadline = std::min(entry.deadline, dispatcher_.now() + dispatcher_.limits().write_timeout);
     // The response is complete, but the request is not. An immediate reset would make some clients drop the response.
@@ -232,6 +236,7 @@ class Http2Session final : public Session {
     const Entry* entry = of(self).find(id);
     if (entry == nullptr) return NGHTTP2_ERR_DEFERRED;
     const Stream::Status status = entry->stream->status();
+    if (entry->frames_lines) limit = entry->stream->first_line_bytes(limit);
     const bool is_last = status.phase == Stream::Phase::finished && status.queued <= limit;
     if (status.queued == 0 && !is_last) return NGHTTP2_ERR_DEFERRED;
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;

@@ -153,6 +153,13 @@ void Stream::move_body_to_request() {
   request_.body = std::exchange(input_, {});
 }
 
+std::size_t Stream::first_line_bytes(std::size_t limit) const {
+  const std::lock_guard lock(mutex_);
+  const std::string_view queued = output_.view().substr(0, limit);
+  const std::size_t end = queued.find('\n');
+  return end == std::string_view::npos ? queued.size() : end + 1;
+}
+
 void Stream::take_output(std::size_t count, ByteQueue& out) {
   const std::lock_guard lock(mutex_);
   out.append(output_.view().substr(0, count));

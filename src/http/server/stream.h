@@ -77,6 +77,8 @@ class Stream final : public Exchange {
   void move_body_to_request();
   // Without the body. Constant once the phase is not pending.
   const Response& head() const { return head_; }
+  // The queued bytes up to and including the first line feed, but at most `limit`.
+  std::size_t first_line_bytes(std::size_t limit) const;
   // `count` is at most Status::queued.
   void take_output(std::size_t count, ByteQueue& out);
   void close();
