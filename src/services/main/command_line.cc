@@ -14,6 +14,8 @@
 namespace highwater::services {
 namespace {
 
+constexpr std::string_view queries_file_key = "ksql.queries.file";
+
 Result<void> apply_option(CommandLine& line, const std::string& name, const std::string& value) {
   constexpr std::array<std::string_view, 6> levels{"trace", "debug", "info", "warn", "error", "fatal"};
   const std::string word = http::to_lower(value);
@@ -21,6 +23,10 @@ Result<void> apply_option(CommandLine& line, const std::string& name, const std:
     const std::size_t equals = value.find('=');
     if (equals == 0 || equals == std::string::npos) return failure("--override needs KEY=VALUE");
     line.overrides[value.substr(0, equals)] = value.substr(equals + 1);
+  } else if (name == "--queries-file") {
+    if (value.empty()) return failure("--queries-file needs a file");
+    line.overrides[std::string(queries_file_key)] = value;
+    line.has_queries_file = true;
   } else if (name == "--log-format") {
     if (word != "kafka" && word != "json") return failure("--log-format needs kafka or json");
     line.log.format = word == "json" ? program::LogFormat::json : program::LogFormat::kafka;
@@ -79,12 +85,14 @@ std::string service_help(const ServiceSpec& spec) {
       "  FILE                        A properties file. The defaults are port {} and a cluster at localhost:9092\n{}\n"
       "Options:\n"
       "  -h,--help                   Print this help message and exit\n"
-      "  --override KEY=VALUE        Set a configuration key; may be repeated\n"
+      "  --override KEY=VALUE        Set a configuration key; may be repeated\n{}"
       "  --log-format kafka|json     kafka (default) or json\n"
       "  --log-level LEVEL           The lowest level to log (info); debug logs every request\n"
       "  -daemon                     Run in the background and log to $LOG_DIR (./logs)\n",
       spec.title, spec.verb, spec.takes_extra_files ? " [CONNECTOR...]" : "", spec.port,
-      spec.takes_extra_files ? "  CONNECTOR                   A connector's file, for a standalone worker\n" : "");
+      spec.takes_extra_files ? "  CONNECTOR                   A connector's file, for a standalone worker\n" : "",
+      spec.verb == "sql-server" ? "  --queries-file FILE         Run the queries of this file, and take no statements\n"
+                                : "");
 }
 
 }  // namespace highwater::services

@@ -18,6 +18,7 @@ struct CommandLine {
   program::LogOptions log;
   bool wants_help = false;
   bool is_daemon = false;
+  bool has_queries_file = false;  // only the SQL server takes that option
 
   static Result<CommandLine> parse(std::span<const std::string> words);
   // The first file, if any, with the overrides applied and references to secrets resolved.

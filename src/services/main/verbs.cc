@@ -65,6 +65,8 @@ int dispatch(std::span<const Verb> verbs, const std::string& name, std::span<con
   if (name != "dev" && verb->command != nullptr) return verb->command(words);
   const auto line = CommandLine::parse(words);
   if (!line) return fail_with(1, name, line.error().text);
+  if (line->has_queries_file && (name == "dev" || verb->name != "sql-server"))
+    return fail_with(1, name, "there is no option --queries-file; see --help");
   return name == "dev" ? run_dev_services(verbs, *line) : run_service(verb->service(), name, *line);
 }
 

@@ -1,5 +1,5 @@
-// The streams, tables and custom types that statements have defined. Definitions are immutable and shared, so a copy is
-// a cheap snapshot.
+// The streams, tables, custom types and functions that statements have defined. Definitions are immutable and shared,
+// so a copy is a cheap snapshot.
 #pragma once
 
 #include <map>
@@ -8,12 +8,14 @@
 #include <vector>
 
 #include "services/sql/catalog/source.h"
+#include "services/sql/expression/defined_function.h"
 
 namespace highwater::sql {
 
 struct Catalog {
   std::map<std::string, SourcePtr> sources;
   std::map<std::string, Type> types;
+  DefinedFunctions functions;
 
   // Null if there is none.
   SourcePtr find_source(const std::string& name) const;

@@ -7,6 +7,7 @@
 
 #include "foundation/base/whole_number.h"
 #include "services/sql/engine/definitions.h"
+#include "services/sql/engine/function_definition.h"
 #include "services/sql/engine/source_rules.h"
 #include "services/sql/engine/with_clause.h"
 #include "services/sql/syntax/parser.h"
@@ -14,7 +15,6 @@
 namespace highwater::sql {
 namespace {
 
-constexpr int command_format = 1;
 constexpr std::size_t max_query_id_bytes = 120;  // it is part of topic and directory names
 
 bool is_id_character(char c) { return (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-'; }
@@ -26,6 +26,11 @@ bool defines_source(const Statement& statement) {
 
 bool starts_query(const Statement& statement) {
   return statement.query || (statement.read_only && statement.source_kind == SourceKind::table);
+}
+
+void make_replacing(Statement& statement) {
+  statement.or_replace = true;
+  statement.conditional = false;
 }
 
 std::string kind_word(SourceKind kind) { return kind == SourceKind::stream ? "Stream" : "Table"; }
@@ -47,7 +52,7 @@ SqlResult<T> located(SqlResult<T> result, Position position) {
 }  // namespace
 
 Json Command::to_json() const {
-  Json json = Json::object({{"format", command_format}, {"statement", statement}, {"queryId", query_id}});
+  Json json = Json::object({{"format", static_cast<int>(format)}, {"statement", statement}, {"queryId", query_id}});
   Json& stored = json.add("properties", Json::object());
   for (const auto& [name, value] : properties) stored.add(name, value);
   if (source) json.add("source", source_to_json(*source));
@@ -57,16 +62,20 @@ Json Command::to_json() const {
     Json& counts = json.add("partitions", Json::object());
     for (const auto& [name, count] : partitions) counts.add(name, count);
   }
+  if (replaces) json.add("replaces", true);
   return json;
 }
 
 SqlResult<Command> Command::from_json(const Json& json) {
-  if (json["format"].as_int() != command_format)
+  const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
+  if (!has_format(Format::original) && !has_format(Format::with_functions))
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
                   .user = json["user"].text(),
-                  .grants = json["grants"]};
+                  .grants = json["grants"],
+                  .replaces = json["replaces"] == Json(true),
+                  .format = has_format(Format::original) ? Format::original : Format::with_functions};
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   for (const auto& [name, count] : json["partitions"].members())
     command.partitions[name] = static_cast<std::int32_t>(count.as_int().value_or(1));
@@ -78,7 +87,12 @@ SqlResult<Command> Command::from_json(const Json& json) {
 }
 
 bool is_command(StatementKind kind) {
-  return kind <= StatementKind::alter_system && kind != StatementKind::insert_values;
+  return kind <= StatementKind::alter_system && kind != StatementKind::insert_values &&
+         kind != StatementKind::delete_rows;
+}
+
+bool changes_function(StatementKind kind) {
+  return kind == StatementKind::create_function || kind == StatementKind::drop_function;
 }
 
 bool controls_queries(StatementKind kind) {
@@ -153,6 +167,40 @@ SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement,
 SqlResult<Command> Engine::prepare(const Statement& statement, const Properties& properties, Environment& environment,
                                    Effects effects) const {
   Command command{.statement = statement.text, .properties = properties};
+  if (changes_function(statement.kind)) command.format = Command::Format::with_functions;
+  return complete(std::move(command), statement, environment, effects);
+}
+
+SqlResult<Command> Engine::prepare_replacement(Statement statement, const std::string& query_id,
+                                               const Properties& properties, Environment& environment,
+                                               Effects effects) const {
+  make_replacing(statement);
+  return complete({.statement = statement.text,
+                   .properties = properties,
+                   .query_id = query_id,
+                   .replaces = true,
+                   .format = Command::Format::with_functions},
+                  statement, environment, effects);
+}
+
+SqlResult<void> Engine::check_new_name(const Statement& statement) const {
+  const auto check_room = [&](const auto& defined, std::size_t limit, std::string_view plural) -> SqlResult<void> {
+    if (defined.size() < limit || defined.contains(statement.name)) return {};
+    return invalid(fmt::format("There may be at most {} {}. Drop one first.", limit, plural), statement.position);
+  };
+  if (defines_source(statement)) return check_room(catalog_.sources, max_sources, "streams and tables");
+  if (statement.kind == StatementKind::create_type) return check_room(catalog_.types, max_custom_types, "custom types");
+  if (!changes_function(statement.kind) || catalog_.functions.contains(statement.name)) return {};
+  if (function_kind(statement.name) != FunctionKind::unknown || statement.name == "MAP" || statement.name == "STRUCT")
+    return invalid(statement.name + " is a built-in function.", statement.position);
+  if (statement.kind == StatementKind::drop_function) return {};
+  return check_room(catalog_.functions, max_defined_functions, "defined functions");
+}
+
+SqlResult<Command> Engine::complete(Command command, const Statement& statement, Environment& environment,
+                                    Effects effects) const {
+  HW_TRY(check_new_name(statement));
+  const Properties& properties = command.properties;
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
@@ -163,7 +211,7 @@ SqlResult<Command> Engine::prepare(const Statement& statement, const Properties&
     HW_ASSIGN(definition, located(define(statement, {current, properties, environment, effects}), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
-  if (starts_query(statement)) {
+  if (starts_query(statement) && command.query_id.empty()) {
     HW_ASSIGN(command.query_id, choose_query_id(statement));
     if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(queries_.size() + 1, properties));
   }
@@ -186,7 +234,8 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 }
 
 SqlResult<Applied> Engine::apply(const Command& command) {
-  HW_ASSIGN(const Statement statement, parse_statement({command.statement}));
+  HW_ASSIGN(Statement statement, parse_statement({command.statement}));
+  if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
   HW_ASSIGN(Applied applied, dispatch(statement, command));
   ++applied_;
@@ -203,6 +252,7 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (defines_source(statement)) return define_source(statement, command);
   if (kind == StatementKind::drop_source) return drop_source(statement);
   if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement, command);
+  if (changes_function(kind)) return change_function(statement, command);
   if (kind == StatementKind::insert_select) {
     HW_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
     HW_TRY(check_insert_target(*target));
@@ -219,7 +269,8 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   if (existing && !alters && (statement.conditional || !statement.or_replace)) {
     const std::string text =
         fmt::format("{} {} already exists.", kind_word(existing->kind), quote_identifier(statement.name));
-    if (statement.conditional) return Applied{.message = text, .changed = false};
+    // ksqlDB's Java client recognizes the warning by its first two words.
+    if (statement.conditional) return Applied{.message = "Cannot add it again. " + text, .changed = false};
     return invalid(text + " Drop it, or use CREATE OR REPLACE.");
   }
   if (!command.source) return invalid("The command has no definition of its source.");
@@ -252,16 +303,19 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
     HW_ASSIGN(query.plan,
               plan_query(*statement.query, current, command.properties, QueryUse::persistent, target.get()));
     HW_TRY(check_sink(*query.plan, *target));
+    query.functions = functions_called_by(*statement.query, catalog_);
+    query.types = types_named_in(statement.text, catalog_);
   } else {
     query.kind = PersistentQuery::Kind::source_table;
     HW_ASSIGN(query.plan, plan_source_table(target, command.properties));
   }
   if (const auto running = queries_.find(query.id); running != queries_.end()) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));
-    HW_TRY(check_upgrade(*running->second.plan, *query.plan));
+    const std::set<std::string> redefined = redefined_functions(running->second.functions, query.functions);
+    HW_TRY(check_upgrade(*running->second.plan, *query.plan, redefined));
     query.sequence = running->second.sequence;
     query.paused = running->second.paused;
-    query.is_replaced = running->second.is_replaced ||
+    query.is_replaced = running->second.is_replaced || !redefined.empty() ||
                         to_sql(running->second.plan->analysis.query) != to_sql(query.plan->analysis.query) ||
                         running->second.plan->text() != query.plan->text();
   }
@@ -308,6 +362,29 @@ SqlResult<Applied> Engine::change_type(const Statement& statement, const Command
   catalog_.types.emplace(statement.name, type);
   type_owners_.emplace(statement.name, command.user);
   return Applied{fmt::format("Registered custom type with name '{}' and SQL type {}", statement.name, type.text())};
+}
+
+SqlResult<Applied> Engine::change_function(const Statement& statement, const Command& command) {
+  const std::string& name = statement.name;
+  const std::string subject = "Function " + quote_identifier(name);
+  const bool creates = statement.kind == StatementKind::create_function;
+  const bool exists = catalog_.functions.contains(name);
+  if (creates ? exists && (statement.conditional || !statement.or_replace) : !exists) {
+    const std::string text = subject + (creates ? " already exists." : " does not exist.");
+    if (statement.conditional) return Applied{.message = text, .changed = false};
+    return invalid(text + (creates ? " Use CREATE OR REPLACE." : suggest_key(name, catalog_.functions)));
+  }
+  if (creates) {
+    HW_ASSIGN(DefinedFunction function, define_function(statement, catalog_));
+    catalog_.functions[name] = std::make_shared<DefinedFunction>(std::move(function));
+    function_owners_.emplace(name, command.user);
+  } else {
+    catalog_.functions.erase(name);
+    function_owners_.erase(name);
+  }
+  if (!exists) return Applied{subject + " created."};
+  return Applied{fmt::format("{} {}. Existing queries and functions keep its earlier definition.", subject,
+                             creates ? "replaced" : "dropped")};
 }
 
 SqlResult<PersistentQuery> Engine::require_query(const Statement& statement) const {

@@ -19,7 +19,16 @@
 
 namespace highwater::sql {
 
+// Checked when a statement is prepared, so a longer log still replays.
+inline constexpr std::size_t max_sources = 10'000;
+inline constexpr std::size_t max_custom_types = 10'000;
+inline constexpr std::size_t max_defined_functions = 1000;
+
 struct Command {
+  // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.
+  // The even numbers are the signed forms.
+  enum class Format : std::uint8_t { original = 1, with_functions = 3 };
+
   std::string statement;
   Properties properties;
   SourcePtr source;            // what a CREATE or ALTER defines, with inferred columns and schema ids
@@ -27,6 +36,8 @@ struct Command {
   std::string user;            // who sent it, as "User:alice"; empty without login
   Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
   PartitionCounts partitions;  // of the query's sources, where they differ from the catalog
+  bool replaces = false;       // as OR REPLACE, whatever the statement says
+  Format format = Format::original;
 
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
@@ -39,9 +50,11 @@ struct PersistentQuery {
   Kind kind = Kind::create_as_select;
   std::string statement;
   Properties properties;
-  SourcePtr target;                  // the sink; a source_table query only materializes it
-  std::shared_ptr<const Plan> plan;  // a different one after CREATE OR REPLACE
-  std::uint64_t sequence = 0;        // of the command that first created it; tells apart two uses of one QUERY_ID
+  SourcePtr target;                   // the sink; a source_table query only materializes it
+  std::shared_ptr<const Plan> plan;   // a different one after CREATE OR REPLACE
+  std::uint64_t sequence = 0;         // of the command that first created it; tells apart two uses of one QUERY_ID
+  DefinedFunctions functions;         // that the plan calls directly
+  std::map<std::string, Type> types;  // the custom types that the statement may name
   bool paused = false;
   bool is_replaced = false;   // its stores may hold results of an earlier plan
   std::uint64_t resumes = 0;  // each RESUME also restarts a query that has failed
@@ -67,6 +80,8 @@ enum class Effects : std::uint8_t { perform, skip };
 
 // Whether such statements go through prepare() and apply().
 bool is_command(StatementKind kind);
+// CREATE FUNCTION and DROP FUNCTION.
+bool changes_function(StatementKind kind);
 // TERMINATE, PAUSE and RESUME.
 bool controls_queries(StatementKind kind);
 // Whether the statement's name is that of a source, which may be a new one.
@@ -80,6 +95,9 @@ class Engine {
   // `properties` are the server's query settings with the request's on top. They are stored, so pass no secrets.
   SqlResult<Command> prepare(const Statement& statement, const Properties& properties, Environment& environment,
                              Effects effects = Effects::perform) const;
+  // The same as if it had OR REPLACE. `query_id` is the running query that an INSERT INTO replaces.
+  SqlResult<Command> prepare_replacement(Statement statement, const std::string& query_id, const Properties& properties,
+                                         Environment& environment, Effects effects) const;
   // Changes nothing if it fails.
   SqlResult<Applied> apply(const Command& command);
 
@@ -91,13 +109,17 @@ class Engine {
   const std::map<std::string, PersistentQuery>& queries() const { return queries_; }
   // The query that CREATE ... AS SELECT or CREATE SOURCE TABLE started for a source, or null.
   const PersistentQuery* query_of(const std::string& source) const;
-  // Command::user of the statement that created the source or type; empty if unknown.
+  // Command::user of the statement that created the source, type or function; empty if unknown.
   std::string source_owner(const std::string& name) const { return property_or(source_owners_, name, ""); }
   std::string type_owner(const std::string& name) const { return property_or(type_owners_, name, ""); }
+  std::string function_owner(const std::string& name) const { return property_or(function_owners_, name, ""); }
   // Set by ALTER SYSTEM.
   const Properties& system_properties() const { return system_properties_; }
 
  private:
+  SqlResult<Command> complete(Command command, const Statement& statement, Environment& environment,
+                              Effects effects) const;
+  SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
   SqlResult<PartitionCounts> choose_partitions(const Statement& statement, Environment& environment) const;
   SqlResult<PersistentQuery> require_query(const Statement& statement) const;
@@ -107,11 +129,12 @@ class Engine {
   SqlResult<Applied> start_query(const Statement& statement, const Command& command, const SourcePtr& target);
   SqlResult<Applied> drop_source(const Statement& statement);
   SqlResult<Applied> change_type(const Statement& statement, const Command& command);
+  SqlResult<Applied> change_function(const Statement& statement, const Command& command);
   SqlResult<Applied> control_queries(const Statement& statement);
 
   Catalog catalog_;
   std::map<std::string, PersistentQuery> queries_;
-  Properties source_owners_, type_owners_;  // an entry for each name in catalog_
+  Properties source_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_
   Properties system_properties_;
   std::uint64_t applied_ = 0;
 };

@@ -58,6 +58,12 @@ bool same_expressions(const std::vector<ExprPtr>& left, const std::vector<ExprPt
       left, right, [](const ExprPtr& a, const ExprPtr& b) { return same_expr(*unqualified(a), *unqualified(b)); });
 }
 
+bool calls_any(const std::vector<ExprPtr>& expressions, const std::set<std::string>& functions) {
+  return std::ranges::any_of(expressions, [&](const ExprPtr& expr) {
+    return (expr->kind == ExprKind::call && functions.contains(expr->text)) || calls_any(expr->args, functions);
+  });
+}
+
 }  // namespace
 
 SqlResult<void> check_source(const Source& source) {
@@ -94,10 +100,11 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
   return {};
 }
 
-SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement) {
+SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined) {
   const Analysis& before = running.analysis;
   const Analysis& after = replacement.analysis;
-  if (to_sql(before.query) == to_sql(after.query) && running.text() == replacement.text()) return {};
+  if (redefined.empty() && to_sql(before.query) == to_sql(after.query) && running.text() == replacement.text())
+    return {};
   const auto refuse = [](std::string_view why) {
     return invalid(
         fmt::format("The running query cannot be changed in place, because {}. Drop it and create it again.", why));
@@ -112,6 +119,8 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement) {
     return refuse("its key differs");
   }
   if (!same_expressions(before.aggregates, after.aggregates)) return refuse("its aggregate functions differ");
+  for (const auto* stored : {&before.query.group_by, &before.query.partition_by, &before.aggregates})
+    if (calls_any(*stored, redefined)) return refuse("its key or aggregates use a function that was redefined");
   return {};
 }
 

@@ -1,6 +1,9 @@
 // What makes a source's definition valid, and which changes to sources and running queries are allowed.
 #pragma once
 
+#include <set>
+#include <string>
+
 #include "services/sql/plan/plan.h"
 
 namespace highwater::sql {
@@ -8,8 +11,9 @@ namespace highwater::sql {
 SqlResult<void> check_source(const Source& source);
 // A replacement may only add value columns at the end.
 SqlResult<void> check_replacement(const Source& existing, const Source& replacement);
-// A replaced query continues with the offsets and the state of the running one.
-SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement);
+// A replaced query continues with the offsets and the state of the running one. `redefined` names the functions that
+// both call with different definitions.
+SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined);
 SqlResult<void> check_insert_target(const Source& target);
 SqlResult<void> check_sink(const Plan& plan, const Source& sink);
 SqlResult<void> check_topic_deletion(const Source& source, const Catalog& catalog);

@@ -1,10 +1,12 @@
-// Rows that a client inserts, as records for the source's topic.
+// Rows that a client inserts or deletes, as records for the source's topic.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "services/sql/catalog/catalog.h"
 #include "services/sql/formats/topic_format.h"
@@ -43,5 +45,16 @@ struct InsertedRow {
 SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog& catalog);
 SqlResult<InsertedRecord> encode_insert(const Statement& statement, const Catalog& catalog,
                                         const RegistryPtr& registry);
+
+inline constexpr std::size_t max_deleted_keys = 10'000;
+
+struct DeletedKeys {
+  SourcePtr table;
+  std::vector<Row> keys;  // distinct, and without NULL
+};
+
+// The same for DELETE. The records are tombstones.
+SqlResult<DeletedKeys> evaluate_delete(const Statement& statement, const Catalog& catalog);
+SqlResult<std::vector<InsertedRecord>> encode_delete(const DeletedKeys& deleted, const RegistryPtr& registry);
 
 }  // namespace highwater::sql

@@ -1,5 +1,7 @@
 #include "services/sql/expression/binder.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 
@@ -45,6 +47,27 @@ NodePtr call_node(const PreparedScalar& function, const Nodes& operands) {
   });
 }
 
+NodePtr defined_call_node(const DefinedFunction& function, const Nodes& operands) {
+  return make_node(function.result, [body = function.body, operands](EvalFrame& frame) {
+    const bool failed_before = frame.lambda_failed;
+    std::vector<Value> args;
+    args.reserve(operands.size());
+    for (const NodePtr& operand : operands) args.push_back(operand->evaluate(frame));
+    frame.lambda_failed = failed_before;
+    if (frame.is_exhausted()) return Value();
+    EvalFrame inner{.row = args, .error = frame.error, .work_bytes = frame.work_bytes};
+    Value result = body->evaluate(inner);
+    frame.work_bytes = inner.work_bytes;
+    return frame.charge(std::move(result));
+  });
+}
+
+// For an argument or the result of a defined function. Only the rounding of decimals loses anything.
+SqlResult<NodePtr> assign_to(const NodePtr& node, const Type& type, const std::string& subject, Position position) {
+  if (can_assign(node->type(), type)) return make_conversion(node, type, Conversion::cast);
+  return invalid(subject + " must be " + type.text() + ", not " + node->type().text() + ". Add a CAST.", position);
+}
+
 NodePtr variable_node(const Type& type, std::size_t index) {
   return make_node(type, [index](EvalFrame& frame) { return frame.variables[index]; });
 }
@@ -69,6 +92,7 @@ class Binder {
   explicit Binder(const Scope& scope) : scope_(scope) {}
 
   SqlResult<NodePtr> bind(const Expr& expr) {
+    ++own_terms_;
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
       return make_node(slot->type, [index = slot->index](EvalFrame& frame) { return frame.row[index]; });
     }
@@ -93,10 +117,44 @@ class Binder {
     const PreparedScalar function(*resolved.overload.scalar, std::move(resolved.match),
                                   describe_arguments(call, operands));
     const NodePtr node = call_node(function, operands);
+    is_deterministic_ = is_deterministic_ && function.is_deterministic();
     return function.is_deterministic() ? fold(node, operands) : node;
   }
 
+  SqlResult<void> define(DefinedFunction& function, const Expr& body) {
+    HW_ASSIGN(const NodePtr node, bind(body));
+    HW_ASSIGN(function.body, assign_to(node, function.result, "The result", body.position));
+    function.terms = own_terms_ + called_terms_;
+    function.depth = body.depth + called_depth_;
+    function.is_deterministic = is_deterministic_;
+    if (function.terms <= max_expanded_terms && function.depth <= max_expression_depth) return {};
+    return invalid(fmt::format("With the functions that it calls, a function may have at most {} terms in {} levels.",
+                               max_expanded_terms, max_expression_depth),
+                   body.position);
+  }
+
  private:
+  SqlResult<NodePtr> bind_defined_call(const Expr& call, const DefinedFunction& function) {
+    if (call.args.size() != function.parameters.size())
+      return invalid("The number of arguments does not match " + function.signature() + ".");
+    called_terms_ += function.terms;
+    if (called_terms_ > max_expanded_terms)
+      return invalid(
+          fmt::format("The functions that an expression calls may expand to at most {} terms.", max_expanded_terms));
+    called_depth_ = std::max(called_depth_, function.depth);
+    HW_ASSIGN(Nodes operands, bind_all(call.args));
+    for (std::size_t i = 0; i < operands.size(); ++i) {
+      const auto& [name, type] = function.parameters[i];
+      HW_ASSIGN(const NodePtr assigned,
+                assign_to(operands[i], type, "Argument " + quote_identifier(name) + " of " + function.name,
+                          call.args[i]->position));
+      operands[i] = fold(assigned, {operands[i]});
+    }
+    is_deterministic_ = is_deterministic_ && function.is_deterministic;
+    const NodePtr node = defined_call_node(function, operands);
+    return function.is_deterministic ? fold(node, operands) : node;
+  }
+
   // A constant that fails stays an expression: it fails for each row that reaches it.
   NodePtr fold(const NodePtr& node, const Nodes& operands) {
     if (is_constant_node(node) || !std::ranges::all_of(operands, is_constant_node)) return node;
@@ -214,6 +272,9 @@ class Binder {
   }
 
   SqlResult<NodePtr> bind_scalar_call(const Expr& call) {
+    // These come first, so that a new built-in function changes no stored query.
+    if (scope_.functions != nullptr && scope_.functions->contains(call.text))
+      return bind_defined_call(call, *scope_.functions->at(call.text));
     HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
     if (function_kind(call.text) != FunctionKind::scalar)
       return invalid(call.text + " is not a scalar function and cannot be used here.");
@@ -249,6 +310,10 @@ class Binder {
   const Scope& scope_;
   std::vector<Type::Field> variables_;
   std::size_t folded_bytes_ = 0;
+  std::size_t own_terms_ = 0;
+  std::size_t called_terms_ = 0;    // the sum over all calls of defined functions; at most max_expanded_terms
+  std::uint32_t called_depth_ = 0;  // of the deepest of them
+  bool is_deterministic_ = true;
 };
 
 SqlResult<BoundExpr> finish_binding(const Expr& expr, SqlResult<NodePtr> node) {
@@ -288,8 +353,7 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
   return invalid(std::string(clause) + " needs a BOOLEAN, not " + bound->type().text() + ".", expr.position);
 }
 
-SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const CustomTypes& types) {
-  const Scope scope{.types = types};
+SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(expr));
   if (!can_assign(node->type(), type))
     return invalid("Expected " + type.text() + ", not " + node->type().text() + ".", expr.position);
@@ -297,6 +361,15 @@ SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const CustomTyp
   Value value = BoundExpr(make_conversion(node, type, Conversion::implicit)).evaluate({}, error);
   if (!error.empty()) return invalid(error + ".", expr.position);
   return value;
+}
+
+SqlResult<void> bind_body(DefinedFunction& function, const Expr& body, Scope scope) {
+  scope.find = [&parameters = function.parameters](const Expr& expr) -> std::optional<Slot> {
+    const auto found = std::ranges::find(parameters, expr.text, &Type::Field::name);
+    if (expr.kind != ExprKind::column || !expr.qualifier.empty() || found == parameters.end()) return std::nullopt;
+    return Slot{static_cast<std::size_t>(found - parameters.begin()), found->type};
+  };
+  return Binder(scope).define(function, body);
 }
 
 FunctionKind function_kind(std::string_view name) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "foundation/base/properties.h"
+#include "services/sql/expression/defined_function.h"
 #include "services/sql/functions/aggregate.h"
 #include "services/sql/types/type.h"
 
@@ -29,9 +30,8 @@ struct Scope {
   std::function<std::optional<Slot>(const Expr&)> find;
   CustomTypes types;
   Properties properties;  // ksql.functions.*
+  const DefinedFunctions* functions = nullptr;
 };
-
-class ExprNode;
 
 // Immutable, cheap to copy and thread-safe.
 class BoundExpr {
@@ -57,7 +57,9 @@ SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope);
 // Requires a BOOLEAN. `clause` is for the error.
 SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::string_view clause);
 // Evaluates an expression without columns and coerces it to a column's type, as for INSERT VALUES.
-SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const CustomTypes& types = {});
+SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope = {});
+// Completes a function that has its name, parameters and result: sets `body`, `terms`, `depth` and `is_deterministic`.
+SqlResult<void> bind_body(DefinedFunction& function, const Expr& body, Scope scope);
 
 enum class FunctionKind : std::uint8_t { unknown, scalar, aggregate, table };
 FunctionKind function_kind(std::string_view name);

@@ -310,6 +310,7 @@ class Planner {
     const Expr* column = expr ? flow.row.missing_column(*expr) : nullptr;
     if (column == nullptr) return {};
     for (const ExprPtr& call : calls_in({expr}, FunctionKind::unknown)) {
+      if (catalog_.functions.contains(call->text)) continue;
       HW_TRY(bind_expression({.kind = ExprKind::call, .text = call->text, .position = call->position}, {}));
     }
     return invalid(

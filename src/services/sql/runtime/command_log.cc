@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "foundation/crypto/base64.h"
 #include "foundation/crypto/secrets.h"
 #include "services/sql/runtime/cluster.h"
@@ -18,8 +20,7 @@ constexpr Milliseconds key_delay_limit{3000};  // until every broker knows a new
 constexpr Milliseconds retry_interval{500};
 // Releases that know no signatures must stop at a signed command: they would apply stray records and write unsigned
 // ones.
-constexpr int unsigned_format = 1;
-constexpr int signed_format = 2;
+constexpr int signed_format_step = 1;
 constexpr std::string_view seal_id = "seal";
 constexpr std::string_view upgrade_hint = " Upgrade this server, or choose another ksql.service.id.";
 
@@ -114,8 +115,13 @@ void CommandLog::halt(const kafka::Received& record, std::string_view reason) {
   logger_.error("{}", unreadable_);
 }
 
+void CommandLog::doubt_key() {
+  const std::lock_guard lock(mutex_);
+  has_unverified_commands_ = true;
+}
+
 void CommandLog::read(const kafka::Received& record) {
-  if (!healthy()) return;
+  if (const std::lock_guard lock(mutex_); !unreadable_.empty()) return;
   const std::string_view value = record.value.value_or("");
   const std::string_view signature = signature_of(value);
   // A key is written before any record that depends on it.
@@ -126,8 +132,12 @@ void CommandLog::read(const kafka::Received& record) {
     strays_.report(logger_, record.topic, record.partition, record.offset, reason);
   };
   const bool is_signed = key && key->verify(record.key.value_or(""), value);
-  if (!is_signed && key && (!key->adopts || !previous.empty())) return skip("no server signed it");
+  if (!is_signed && !previous.empty()) return skip("no server signed it");
   Json json = Json::parse(value).value_or(Json());
+  if (!is_signed && key && !key->adopts) {
+    if (json.contains("format") && json.contains("statement")) doubt_key();
+    return skip("no server signed it with this key");
+  }
   if (!is_signed && !json.contains("format") && !json.contains("statement")) return skip("it is not a command");
   if (!is_signed && !signature.empty())
     return halt(record, "It was signed with another key. Restore " + settings_.command_key_topic() + ".");
@@ -136,7 +146,8 @@ void CommandLog::read(const kafka::Received& record) {
     return halt(record, "Commands before it are missing. Restore the topic.");
   }
   if (is_signed) earlier_signatures_.insert(previous);
-  if (is_signed) json.set("format", json["format"].as_int() == signed_format ? Json(unsigned_format) : Json());
+  if (is_signed)
+    json.set("format", std::max<std::int64_t>(json["format"].as_int().value_or(0), 0) - signed_format_step);
   const SqlResult<Command> command = Command::from_json(json);
   if (!command) return halt(record, command.error().text + std::string(upgrade_hint));
   apply(record, *command, json, is_signed ? signature : "");
@@ -176,6 +187,9 @@ SqlResult<void> CommandLog::replayed() const {
 SqlResult<void> CommandLog::healthy() const {
   const std::lock_guard lock(mutex_);
   if (!unreadable_.empty()) return unavailable(unreadable_);
+  if (has_unverified_commands_ && trust_.signature.empty())
+    return unavailable(fmt::format("The key in {} verifies none of the commands in {}. Restore both from one backup.",
+                                   settings_.command_key_topic(), settings_.command_topic()));
   return {};
 }
 
@@ -193,7 +207,9 @@ LogStatePtr CommandLog::state() const {
 SqlResult<LogStatePtr> CommandLog::latest_state() {
   if (const auto read = log_->read_to_end(); !read)
     return unavailable("Cannot read the command topic: " + read.error().text);
-  return state();
+  LogStatePtr latest = state();
+  if (latest->sequence < 0) HW_TRY(healthy());  // the catalog is not empty but unknown
+  return latest;
 }
 
 std::optional<CommandOutcome> CommandLog::own_outcome() const {
@@ -255,7 +271,7 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
     HW_ASSIGN(const Submission submission, prepare(state()->engine));
     Json json = to_json(submission, request);
     if (key) {
-      json.set("format", signed_format);
+      json.set("format", static_cast<int>(submission.command.format) + signed_format_step);
       json.add("previous", previous);
     }
     const services::LogRecord record{submission.id, key ? key->sign(submission.id, json.dump()) : json.dump()};

@@ -55,7 +55,8 @@ class CommandLog {
 
   // Whether the first replay is complete.
   SqlResult<void> replayed() const;
-  // Fails after a command that this release cannot read. The state before it stays in use.
+  // Fails after a command that this release cannot read. The state before it stays in use. Also fails
+  // while the topic has commands, and the key verifies none.
   SqlResult<void> healthy() const;
   // Both of these, and the topic can still be read.
   SqlResult<void> ready() const;
@@ -80,6 +81,7 @@ class CommandLog {
   SqlResult<void> load_key(std::string_view signature);
   SqlResult<void> ensure_key();
   kafka::Milliseconds seal();
+  void doubt_key();
   void read(const kafka::Received& record);
   void halt(const kafka::Received& record, std::string_view reason);
   void apply(const kafka::Received& record, const Command& command, const Json& json, std::string_view signature);
@@ -100,6 +102,7 @@ class CommandLog {
   mutable LogStatePtr snapshot_;  // of state_, made on demand so that a replay copies nothing
   std::deque<CommandOutcome> outcomes_;
   std::string unreadable_;
+  bool has_unverified_commands_ = false;  // before the first signature that counted
   std::string own_request_;
   std::optional<CommandOutcome> own_outcome_;
 

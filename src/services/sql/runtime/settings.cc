@@ -85,6 +85,18 @@ void read_user_limits(Settings& file, ServerSettings& settings) {
   settings.max_persistent_queries_per_user = read("persistent", whole_number<std::size_t>(total).value_or(0));
 }
 
+std::vector<Regex> read_patterns(Settings& file, std::string_view key) {
+  std::vector<Regex> patterns;
+  for (const std::string& text : file.list(key)) {
+    if (Result<Regex> pattern = Regex::compile(text)) {
+      patterns.push_back(std::move(*pattern));
+    } else {
+      file.reject(key, "'" + text + "' is not a regular expression: " + pattern.error().text);
+    }
+  }
+  return patterns;
+}
+
 ProcessingLogSettings read_processing_log(Settings& file, const std::string& service_id) {
   const std::string prefix = "ksql.logging.processing.";
   const std::string stream = upper_case(file.text(prefix + "stream.name", "KSQL_PROCESSING_LOG"));
@@ -143,8 +155,7 @@ ServerSettings ServerSettings::read(services::Context& context) {
       .connect = context.read_http_client_options("ksql.connect.")};
   if (!streams::is_valid_name(settings.service_id) || settings.service_id.size() > max_service_id_bytes)
     file.reject("ksql.service.id", "expected at most 60 ASCII letters, digits, '.', '_' or '-'");
-  if (file.find("ksql.queries.file"))
-    file.reject("ksql.queries.file", "there is no headless mode; remove the key and run `highwater sql -f FILE` once");
+  settings.read_only_topics = read_patterns(file, "ksql.readonly.topics");
   settings.processing_log = read_processing_log(file, settings.service_id);
   if (file.choice("highwater.sql.command.permission", {"WRITE", "DESCRIBE"}) == "DESCRIBE")
     settings.command_permission = api::AclOperation::describe;
@@ -155,6 +166,19 @@ ServerSettings ServerSettings::read(services::Context& context) {
   read_streams(file, settings);
   read_user_limits(file, settings);
   return settings;
+}
+
+SqlResult<void> ServerSettings::check_not_read_only(const std::string& topic) const {
+  const auto matches = [&](const Regex& pattern) { return pattern.matches(topic).value_or(true); };
+  if (std::ranges::none_of(read_only_topics, matches)) return {};
+  return invalid("Topic '" + topic + "' is read-only, because it matches ksql.readonly.topics.");
+}
+
+SqlResult<void> ServerSettings::check_writable(const std::string& topic) const {
+  if (topic.starts_with("_confluent") || topic.starts_with("__") || topic == "_schemas" ||
+      topic == processing_log.topic)
+    return invalid("Cannot write to the internal topic " + topic + ".");
+  return check_not_read_only(topic);
 }
 
 }  // namespace highwater::sql

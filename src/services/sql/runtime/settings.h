@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <vector>
 
+#include "foundation/regex/regex.h"
 #include "services/frame/service.h"
 #include "services/sql/formats/schemas.h"
 
@@ -41,6 +43,7 @@ struct ServerSettings {
   bool signs_commands = false;  // creates a key if there is none; an existing one is always used
   std::size_t push_state_bytes = 0;
   api::AclOperation command_permission = api::AclOperation::write;  // on the command topic, to change the catalog
+  std::vector<Regex> read_only_topics;
   ProcessingLogSettings processing_log;
   RegistryPtr registry;
   // For a persistent query: `registry` with the rights of its owner, who is empty without login. Calls may block.
@@ -50,6 +53,11 @@ struct ServerSettings {
 
   // Errors are recorded in the context's Settings.
   static ServerSettings read(services::Context& context);
+
+  // Fails if ksql.readonly.topics has the topic.
+  SqlResult<void> check_not_read_only(const std::string& topic) const;
+  // For INSERT, DELETE and the results of new queries. Also fails for internal topics.
+  SqlResult<void> check_writable(const std::string& topic) const;
 
   // Of all groups and internal topics.
   std::string prefix() const { return "_confluent-ksql-" + service_id; }

@@ -10,8 +10,8 @@ namespace {
 using Kind = StatementKind;
 
 bool changes(Kind kind) {
-  return is_command(kind) || kind == Kind::insert_values || kind == Kind::create_connector ||
-         kind == Kind::drop_connector;
+  return is_command(kind) || kind == Kind::insert_values || kind == Kind::delete_rows ||
+         kind == Kind::create_connector || kind == Kind::drop_connector;
 }
 
 // The first keyword and the kind of object. The rest of the text may hold secrets and data.
@@ -19,6 +19,8 @@ std::string action_of(const Statement& statement) {
   const Kind kind = statement.kind;
   std::string verb = upper_case(std::string(Lexer(statement.text).next().text));
   if (kind == Kind::insert_values) return "INSERT VALUES";
+  if (kind == Kind::delete_rows) return verb;
+  if (changes_function(kind)) return verb + " FUNCTION";
   if (kind == Kind::insert_select) return "INSERT SELECT";
   if (kind == Kind::alter_system) return "ALTER SYSTEM";
   if (kind == Kind::create_type || kind == Kind::drop_type) return verb + " TYPE";

@@ -14,20 +14,6 @@ using Operation = api::AclOperation;
 
 std::unexpected<Error> denied(std::string text) { return std::unexpected(Error{ErrorKind::denied, std::move(text)}); }
 
-std::string command_id(const Statement& statement) {
-  const Kind kind = statement.kind;
-  if (controls_queries(kind)) {
-    const char* verb = kind == Kind::pause ? "pause" : "resume";
-    return fmt::format("{}/{}/execute", kind == Kind::terminate ? "terminate" : verb,
-                       statement.all ? "ALL" : statement.name);
-  }
-  if (kind == Kind::alter_system) return fmt::format("cluster/{}/alter", statement.name);
-  const char* type = statement.source_kind == SourceKind::table ? "table" : "stream";
-  if (kind == Kind::create_type || kind == Kind::drop_type) type = "type";
-  const char* action = kind == Kind::drop_source || kind == Kind::drop_type ? "drop" : "create";
-  return fmt::format("{}/`{}`/{}", type, statement.name, kind == Kind::alter_source ? "alter" : action);
-}
-
 // The push query that a TERMINATE names, or null.
 OpenQueryPtr push_query_of(const Session& session, const Statement& statement) {
   OpenQueryPtr open = statement.kind == Kind::terminate ? session.backend.open_queries.find(statement.name) : nullptr;
@@ -74,7 +60,9 @@ SqlResult<void> check_query_share(const Session& session, const Engine& engine) 
 
 // For what has no topic whose ACLs could decide.
 SqlResult<void> check_server_wide(const Session& session, const Statement& statement, const Engine& engine) {
-  const std::string owner = statement.kind == Kind::drop_type ? engine.type_owner(statement.name) : "";
+  std::string owner = statement.kind == Kind::drop_type ? engine.type_owner(statement.name) : "";
+  if (statement.kind == Kind::drop_function || (statement.kind == Kind::create_function && statement.or_replace))
+    owner = engine.function_owner(statement.name);
   if (statement.kind != Kind::alter_system && (owner.empty() || owner == session.user->principal())) return {};
   return require(*session.user, Operation::alter_configs, session.backend.settings.command_topic());
 }
@@ -83,6 +71,7 @@ SqlResult<void> check_server_wide(const Session& session, const Statement& state
 SqlResult<void> check_not_held(const Session& session, const Statement& statement, const Engine& engine) {
   const auto query = engine.queries().find(statement.name);
   if (statement.kind != Kind::resume || query == engine.queries().end()) return {};
+  HW_TRY(session.backend.settings.check_not_read_only(query->second.target->topic));
   HW_ASSIGN(const std::string loss, session.backend.owners.find_loss(query->second));
   if (loss.empty()) return {};
   return denied(loss + " The query resumes when its owner has that right again, or when another user replaces it.");
@@ -92,7 +81,11 @@ SqlResult<void> check_permissions(const Session& session, const Command& command
                                   const Engine& engine) {
   if (command.source) HW_TRY(require(*session.user, Operation::describe, command.source->topic));
   if (applied.topic_to_delete) HW_TRY(require(*session.user, Operation::remove, applied.topic_to_delete->topic));
+  if (applied.topic_to_delete) HW_TRY(session.backend.settings.check_not_read_only(applied.topic_to_delete->topic));
   if (command.query_id.empty()) return {};
+  if (const PersistentQuery& query = engine.queries().at(command.query_id);
+      query.kind != PersistentQuery::Kind::source_table)
+    HW_TRY(session.backend.settings.check_writable(query.target->topic));
   return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id));
 }
 
@@ -106,18 +99,6 @@ SqlResult<void> check_may_create(const Session& session, const std::string& topi
   if (valid) return {};
   const auto refusal = cluster_error(fmt::format("Cannot create topic '{}'", topic), valid.error());
   return refusal.error().kind == ErrorKind::denied ? SqlResult<void>(refusal) : SqlResult<void>();
-}
-
-// So that a query sees every record that is written after its statement has returned, however late it starts.
-SqlResult<StartPositions> start_offsets(Clients& clients, const PersistentQuery& query) {
-  StartPositions ends;
-  for (const auto& [alias, source] : query.plan->analysis.sources) {
-    if (query.kind == PersistentQuery::Kind::source_table || reads_from_beginning(*source, query.properties)) continue;
-    HW_ASSIGN(StartPositions found, clients.end_of(source->topic));
-    ends.merge(found);
-  }
-  std::erase_if(ends, [](const auto& entry) { return entry.second.offset == 0; });
-  return ends;
 }
 
 Json status_entity(const Statement& statement, const Applied& applied, const std::string& query_id,
@@ -191,6 +172,33 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
 SqlResult<Applied> result_of_all(const Statement& statement) { return Engine().apply({.statement = statement.text}); }
 
 }  // namespace
+
+std::string command_id(const Statement& statement) {
+  const Kind kind = statement.kind;
+  if (controls_queries(kind)) {
+    const char* verb = kind == Kind::pause ? "pause" : "resume";
+    return fmt::format("{}/{}/execute", kind == Kind::terminate ? "terminate" : verb,
+                       statement.all ? "ALL" : statement.name);
+  }
+  if (kind == Kind::alter_system) return fmt::format("cluster/{}/alter", statement.name);
+  const char* type = statement.source_kind == SourceKind::table ? "table" : "stream";
+  if (kind == Kind::create_type || kind == Kind::drop_type) type = "type";
+  if (changes_function(kind)) type = "function";
+  const char* action =
+      kind == Kind::drop_source || kind == Kind::drop_type || kind == Kind::drop_function ? "drop" : "create";
+  return fmt::format("{}/`{}`/{}", type, statement.name, kind == Kind::alter_source ? "alter" : action);
+}
+
+SqlResult<StartPositions> start_offsets(Clients& clients, const PersistentQuery& query) {
+  StartPositions ends;
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    if (query.kind == PersistentQuery::Kind::source_table || reads_from_beginning(*source, query.properties)) continue;
+    HW_ASSIGN(StartPositions found, clients.end_of(source->topic));
+    ends.merge(found);
+  }
+  std::erase_if(ends, [](const auto& entry) { return entry.second.offset == 0; });
+  return ends;
+}
 
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
                                     ClusterEnvironment& environment) {

@@ -152,10 +152,8 @@ SqlResult<SourcePtr> insert_target(const Session& session, const Statement& stat
   HW_ASSIGN(SourcePtr target, session.rights().require_source(statement.name, statement.position));
   const std::string& topic = target->topic;
   if (!is_enabled(session.properties(), "ksql.insert.into.values.enabled"))
-    return invalid("This server takes no inserts: ksql.insert.into.values.enabled is false.");
-  if (topic.starts_with("_confluent") || topic.starts_with("__") || topic == "_schemas" ||
-      topic == session.backend.settings.processing_log.topic)
-    return invalid("Cannot insert into the internal topic " + topic + ".");
+    return invalid("This server takes no inserts or deletions: ksql.insert.into.values.enabled is false.");
+  HW_TRY(session.backend.settings.check_writable(topic));
   HW_TRY(require(*session.user, api::AclOperation::write, topic));
   return target;
 }

@@ -6,7 +6,7 @@
 namespace highwater::sql {
 
 void run_inserts(Backend& backend, const http::ExchangePtr& exchange);
-// The source that the statement names, if the user may insert. Encoding a row may already register a schema.
+// The source that the statement names, if the user may insert and delete. Encoding a row may already register a schema.
 SqlResult<SourcePtr> insert_target(const Session& session, const Statement& statement);
 
 }  // namespace highwater::sql

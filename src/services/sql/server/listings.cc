@@ -51,6 +51,22 @@ Json describe_overload(std::string_view signature) {
       {{"arguments", arguments}, {"returnType", result_pattern(signature)}, {"description", signature}});
 }
 
+Json describe_defined(const DefinedFunction& function, const std::string& owner, const Statement& statement) {
+  Json arguments = Json::array();
+  for (const auto& [name, type] : function.parameters)
+    arguments.push(Json::object({{"name", name}, {"type", type.text()}, {"description", ""}, {"isVariadic", false}}));
+  const Json overload = Json::object(
+      {{"arguments", arguments}, {"returnType", function.result.text()}, {"description", function.signature()}});
+  return entity("describe_function", statement,
+                {{"name", function.name},
+                 {"description", function.statement},
+                 {"author", owner},
+                 {"version", ""},
+                 {"path", "sql"},
+                 {"functions", Json::array({overload})},
+                 {"type", "SCALAR"}});
+}
+
 }  // namespace
 
 SqlResult<Json> show_sources(Session& session, const Statement& statement) {
@@ -96,14 +112,19 @@ SqlResult<Json> show_topics(Session& session, const Statement& statement) {
                      std::move(list));
 }
 
-SqlResult<Json> show_functions(Session&, const Statement& statement) {
+SqlResult<Json> show_functions(Session& session, const Statement& statement) {
   Json list = Json::array();
   for (const auto& [name, entry] : all_functions())
     list.push(Json::object({{"name", name}, {"type", type_of(entry)}, {"category", entry.category}}));
+  for (const auto& [name, function] : session.engine().catalog().functions)
+    HW_TRY(session.append(list, Json::object({{"name", name}, {"type", "SCALAR"}, {"category", "USER-DEFINED"}})));
   return list_entity("function_names", statement, "functions", std::move(list));
 }
 
-SqlResult<Json> describe_function(Session&, const Statement& statement) {
+SqlResult<Json> describe_function(Session& session, const Statement& statement) {
+  const DefinedFunctions& defined = session.engine().catalog().functions;
+  if (const auto found = defined.find(upper_case(statement.name)); found != defined.end())
+    return describe_defined(*found->second, session.engine().function_owner(found->first), statement);
   HW_ASSIGN(const FunctionEntry* entry, find_function(statement.name, statement.position));
   Json overloads = Json::array();
   for (const Overload& overload : entry->overloads) overloads.push(describe_overload(overload.signature));

@@ -51,11 +51,14 @@ class StoredOwner final : public services::User {
 
 }  // namespace
 
-Owners::Owners(services::Context& context, const CommandLog& commands, const RegistryAccess& registry)
-    : context_(context), commands_(commands), registry_(registry), rights_(context) {}
+Owners::Owners(services::Context& context, const ServerSettings& settings, const CommandLog& commands,
+               const RegistryAccess& registry)
+    : context_(context), settings_(settings), commands_(commands), registry_(registry), rights_(context) {}
 
-void Owners::start(PersistentQueries& queries) {
-  task_ = context_.runtime().create_task([this, &queries] { return check(queries); });
+void Owners::start(PersistentQueries& queries, std::function<bool()> may_start) {
+  task_ = context_.runtime().create_task([this, &queries, may_start = std::move(may_start)] {
+    return may_start() ? check(queries) : kafka::Task::until_woken;
+  });
   task_.wake();
 }
 
@@ -90,11 +93,18 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
     return has_ended;
   });
   bool has_owners = false;
+  bool can_check = true;  // each failed check may take long
   for (const auto& [id, query] : state->engine.queries()) {
     has_owners = has_owners || !query.grants.is_null();
-    if (query.grants.is_null() && !causes_.contains(id)) continue;
-    const SqlResult<std::string> cause = find_loss(query);
-    if (!cause) break;
+    const SqlResult<void> writable = query.kind == PersistentQuery::Kind::source_table
+                                         ? SqlResult<void>()
+                                         : settings_.check_not_read_only(query.target->topic);
+    if (writable && (!can_check || (query.grants.is_null() && !causes_.contains(id)))) continue;
+    const SqlResult<std::string> cause = writable ? find_loss(query) : writable.error().text;
+    if (!cause) {
+      can_check = false;
+      continue;
+    }
     if (std::exchange(causes_[id], *cause) != *cause && !cause->empty())
       context_.log().warn("Pausing query {}: {}", id, *cause);
     queries.hold(id, *cause);

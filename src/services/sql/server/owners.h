@@ -1,6 +1,8 @@
-// Persistent queries run with the server's credentials. This keeps them within the rights of their owners. Thread-safe.
+// Persistent queries run with the server's credentials. This keeps them within the rights of their owners and out of
+// read-only topics. Thread-safe.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -13,10 +15,12 @@ namespace highwater::sql {
 class Owners {
  public:
   // All of these outlive the object. It does not use them before start().
-  Owners(services::Context& context, const CommandLog& commands, const RegistryAccess& registry);
+  Owners(services::Context& context, const ServerSettings& settings, const CommandLog& commands,
+         const RegistryAccess& registry);
 
-  // Starts `queries` after the first check, so that a query without its rights does not run after a restart.
-  void start(PersistentQueries& queries);
+  // Starts `queries` after the first check, so that a query without its rights does not run after a restart. That check
+  // waits until `may_start` is true; call wake() then.
+  void start(PersistentQueries& queries, std::function<bool()> may_start);
   void stop() { task_.stop(); }
   // Checks soon, as after a command.
   void wake() const { task_.wake(); }
@@ -32,6 +36,7 @@ class Owners {
   kafka::Milliseconds check(PersistentQueries& queries);
 
   services::Context& context_;
+  const ServerSettings& settings_;
   const CommandLog& commands_;
   const RegistryAccess& registry_;
   services::OwnerRights rights_;

@@ -12,7 +12,7 @@ namespace highwater::sql {
 namespace {
 
 struct Guess {
-  std::string_view format;
+  std::string format;
   std::string text;
 };
 
@@ -21,18 +21,26 @@ bool is_text(std::string_view bytes) {
   return is_utf8(bytes) && std::ranges::none_of(bytes, is_control);
 }
 
+// Of four or eight bytes.
+std::int64_t read_number(std::string_view bytes) {
+  const auto decoder = serde::primitive_decoder(bytes.size() == 4 ? serde::Type::int32 : serde::Type::int64);
+  return decoder.value()->decode(bytes).value().as_int();
+}
+
 class PartPrinter {
  public:
-  PartPrinter(std::string_view title, const RegistryPtr& registry) : title_(title) {
+  // `window` is that of a source on the topic.
+  PartPrinter(RecordPart part, const RegistryPtr& registry, std::optional<SourceWindow> window = {})
+      : part_(part), window_(window) {
     if (registry) deserializer_.emplace(registry);
   }
 
   // Also writes a line when the format differs from the previous record's.
   std::string text(std::optional<std::string_view> bytes, ResultWriter& writer) {
     if (!bytes) return "<null>";
-    Guess found = guess(*bytes);
+    Guess found = part_ == RecordPart::key ? guess_key(*bytes) : guess(*bytes);
     if (std::exchange(format_, found.format) != found.format)
-      writer.add_note(fmt::format("{} format: {}", title_, found.format));
+      writer.add_note(fmt::format("{} format: {}", part_ == RecordPart::key ? "Key" : "Value", found.format));
     return std::move(found.text);
   }
 
@@ -47,7 +55,7 @@ class PartPrinter {
     const auto json = schema ? deserializer_->to_json(bytes) : std::unexpected(schema.error());
     if (!json) return std::nullopt;
     const serde::Format format = schema->schema->format();
-    return Guess{format == serde::Format::json_schema ? "JSON_SR" : serde::format_name(format), *json};
+    return Guess{std::string(format == serde::Format::json_schema ? "JSON_SR" : serde::format_name(format)), *json};
   }
 
   Guess guess(std::string_view bytes) {
@@ -56,20 +64,47 @@ class PartPrinter {
       const bool is_json = (bytes.starts_with('{') || bytes.starts_with('[')) && Json::parse(bytes);
       return {is_json ? "JSON" : "KAFKA_STRING", printable(bytes)};
     }
-    if (bytes.size() == 4 || bytes.size() == 8) {
-      const bool is_int = bytes.size() == 4;
-      const auto decoder = serde::primitive_decoder(is_int ? serde::Type::int32 : serde::Type::int64);
-      return {is_int ? "KAFKA_INT" : "KAFKA_BIGINT", std::to_string(decoder.value()->decode(bytes).value().as_int())};
-    }
+    if (bytes.size() == 4 || bytes.size() == 8)
+      return {bytes.size() == 4 ? "KAFKA_INT" : "KAFKA_BIGINT", std::to_string(read_number(bytes))};
     std::string hex = "0x";
     for (const char c : bytes) hex += fmt::format("{:02X}", static_cast<unsigned char>(c));
     return {"BYTES", hex};
   }
 
+  // A session's key ends with its end and its start, and that of another window with its start.
+  std::optional<Guess> guess_windowed(std::string_view bytes, bool is_session) {
+    const std::size_t suffix = (is_session ? 2 : 1) * time_bytes;
+    if (bytes.size() < suffix) return std::nullopt;
+    const std::int64_t start = read_number(bytes.substr(bytes.size() - time_bytes));
+    const std::int64_t end = read_number(bytes.substr(bytes.size() - suffix, time_bytes));
+    const Guess key = guess(bytes.substr(0, bytes.size() - suffix));
+    const bool is_plausible = key.format != "BYTES" && bytes.size() > suffix && start >= earliest_guessed_time &&
+                              start <= end && end <= latest_guessed_time;
+    if (!window_ && !is_plausible) return std::nullopt;
+    std::string format = is_session ? "SESSION({0})" : "HOPPING({0}) or TUMBLING({0})";
+    if (window_) format = std::string(to_sql(window_->kind)) + "({0})";
+    return Guess{fmt::format(fmt::runtime(format), key.format),
+                 fmt::format("[{}@{}/{}]", key.text, start, is_session ? std::to_string(end) : "-")};
+  }
+
+  Guess guess_key(std::string_view bytes) {
+    if (auto known = window_ ? guess_windowed(bytes, window_->kind == WindowKind::session) : std::nullopt)
+      return std::move(*known);
+    Guess plain = guess(bytes);
+    if (window_ || plain.format != "BYTES") return plain;
+    for (const bool is_session : {true, false})
+      if (auto windowed = guess_windowed(bytes, is_session)) return std::move(*windowed);
+    return plain;
+  }
+
+  static constexpr std::size_t time_bytes = 8;
+  static constexpr std::int64_t earliest_guessed_time = std::int64_t{1} << 39;  // 1987
+  static constexpr std::int64_t latest_guessed_time = std::int64_t{1} << 42;    // 2109
   static constexpr std::size_t max_unknown_ids = 100;
 
-  std::string_view title_;
-  std::string_view format_;
+  RecordPart part_;
+  std::optional<SourceWindow> window_;
+  std::string format_;
   std::optional<serde::Deserializer> deserializer_;
   std::set<std::string> unknown_ids_;
 };
@@ -84,11 +119,11 @@ std::string row_time(std::int64_t timestamp) {
 
 class TopicPrinter final : public StreamedQuery {
  public:
-  TopicPrinter(std::unique_ptr<TopicReader> reader, const RegistryPtr& registry, std::int64_t interval,
-               ResultWriter& writer)
+  TopicPrinter(std::unique_ptr<TopicReader> reader, const RegistryPtr& registry, std::optional<SourceWindow> window,
+               std::int64_t interval, ResultWriter& writer)
       : StreamedQuery(std::move(reader)),
-        keys_("Key", registry),
-        values_("Value", registry),
+        keys_(RecordPart::key, registry, window),
+        values_(RecordPart::value, registry),
         interval_(interval),
         writer_(writer) {}
 
@@ -129,7 +164,10 @@ SqlResult<StreamedQueryPtr> print_topic(const Session& session, const Statement&
   HW_ASSIGN(auto reader, TopicReader::open(*session.clients, {{statement.name, statement.from_beginning}},
                                            TopicReader::Mode::follow));
   HW_TRY(writer.start({}, ResultWriter::Delivery::streamed));
-  return std::make_unique<TopicPrinter>(std::move(reader), session.registry, interval, writer);
+  std::optional<SourceWindow> window;
+  for (const auto& [name, source] : session.engine().catalog().sources)
+    if (source->topic == statement.name && source->window) window = source->window;
+  return std::make_unique<TopicPrinter>(std::move(reader), session.registry, window, interval, writer);
 }
 
 }  // namespace highwater::sql

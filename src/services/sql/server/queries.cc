@@ -12,6 +12,7 @@
 #include "services/sql/server/audit.h"
 #include "services/sql/server/errors.h"
 #include "services/sql/server/print.h"
+#include "services/sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {
@@ -74,7 +75,10 @@ class QueryRequest {
     if (statement_.kind != StatementKind::select) return invalid("Send this statement to /ksql.", statement_.position);
     const Query& query = *statement_.query;
     const auto is_known = [&](const Relation& from) { return session_.engine().catalog().sources.contains(from.name); };
-    if (!is_known(query.from) || !std::ranges::all_of(query.joins, is_known, &Join::right)) HW_TRY(session_.refresh());
+    if (!is_known(query.from) || !std::ranges::all_of(query.joins, is_known, &Join::right)) {
+      HW_TRY(session_.refresh());
+      HW_TRY(create_processing_log_stream(session_, {{statement_.text}}));
+    }
     HW_TRY(session_.rights().check_names(statement_));
     HW_ASSIGN(const SourcePtr source, catalog().require_source(query.from.name, query.from.position));
     HW_TRY(require(*session_.user, Operation::read, source->topic));

@@ -6,6 +6,7 @@
 #include "services/sql/runtime/pull_query.h"
 #include "services/sql/runtime/query_properties.h"
 #include "services/sql/server/errors.h"
+#include "services/sql/server/headless.h"
 #include "services/sql/server/inserts.h"
 #include "services/sql/server/queries.h"
 #include "services/sql/server/statements.h"
@@ -39,18 +40,23 @@ class SqlService final : public services::Service {
           backend.owners.wake();
         },
         [&context](const std::string& reason) { context.fail(reason); }));
+    if (const std::string path = context.settings().text("ksql.queries.file"); !path.empty()) {
+      HW_ASSIGN(service->headless_, HeadlessMode::open(path, backend, *own));
+    }
     service->add_routes(context.router());
     return service;
   }
 
   Result<void> start() override {
-    backend_.owners.start(backend_.queries);
+    backend_.owners.start(backend_.queries, [this] { return has_applied_file(); });
     backend_.commands.start();
+    if (headless_) headless_->start();
     return {};
   }
 
   Result<void> ready() override {
     if (const SqlResult<void> result = backend_.commands.ready(); !result) return failure(result.error().text);
+    if (!has_applied_file()) return failure("The queries file has not been applied yet.");
     return {};
   }
 
@@ -67,6 +73,7 @@ class SqlService final : public services::Service {
     backend_.peers.cancel();
     backend_.connect.cancel();
     backend_.commands.stop();
+    if (headless_) headless_->stop();
     backend_.owners.stop();
     backend_.queries.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
@@ -74,7 +81,21 @@ class SqlService final : public services::Service {
   }
 
  private:
+  bool has_applied_file() const { return !headless_ || headless_->is_applied(); }
+
   void add_routes(http::Router& router) {
+    router.add("GET", "/", [](const Request&) { return Response{.status = 307, .headers = {{"Location", "/info"}}}; });
+    router.add("GET", "/info", [this](const Request&) { return info(); });
+    router.add("GET", "/healthcheck", [this](const Request&) { return health(); }, {.access = http::Access::open});
+    router.add("GET", "/v1/metadata", [this](const Request&) { return metadata(); });
+    if (!headless_) return add_statement_routes(router);
+    for (const char* path : {"/ksql", "/query", "/query-stream", "/inserts-stream"})
+      router.add("POST", path, [](const Request&) {
+        return generic_error(403, "This server runs a queries file, and takes no statements.");
+      });
+  }
+
+  void add_statement_routes(http::Router& router) {
     using http::ExchangePtr;
     constexpr http::RouteOptions on_thread{.run = http::Run::thread, .audit = http::Audit::denials};
     router.add_async(
@@ -85,10 +106,6 @@ class SqlService final : public services::Service {
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
     router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); });
-    router.add("GET", "/", [](const Request&) { return Response{.status = 307, .headers = {{"Location", "/info"}}}; });
-    router.add("GET", "/info", [this](const Request&) { return info(); });
-    router.add("GET", "/healthcheck", [this](const Request&) { return health(); }, {.access = http::Access::open});
-    router.add("GET", "/v1/metadata", [this](const Request&) { return metadata(); });
     router.add("GET", "/status", [this](const Request& request) { return statuses(request); });
     router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request); });
     router.add("GET", "/is_valid_property/{name}", [](const Request& request) {
@@ -120,7 +137,7 @@ class SqlService final : public services::Service {
   Response health() {
     const std::pair<const char*, bool> checks[] = {{"metastore", backend_.commands.replayed().has_value()},
                                                    {"kafka", !cluster_id().empty()},
-                                                   {"commandRunner", backend_.commands.ready().has_value()}};
+                                                   {"commandRunner", ready().has_value()}};
     bool is_healthy = true;
     Json details = Json::object();
     for (const auto& [name, passed] : checks) {
@@ -175,6 +192,7 @@ class SqlService final : public services::Service {
 
   ClientsPtr probe_;
   Backend backend_;
+  std::unique_ptr<HeadlessMode> headless_;  // null without a queries file
 };
 
 Properties dev_settings(const services::DevEnvironment& environment) {

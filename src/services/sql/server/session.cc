@@ -64,7 +64,7 @@ Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, se
       connect(settings.connect),
       processing_log(settings.processing_log, own_clients, context.log()),
       commands(settings, context.log()),
-      owners(context, commands, registry),
+      owners(context, settings, commands, registry),
       queries(settings, commands, processing_log, context.log()),
       open_queries(settings),
       push_state{settings.push_state_bytes} {}
@@ -91,15 +91,16 @@ SqlResult<void> Session::refresh() {
   return {};
 }
 
-Properties Session::properties() const {
-  Properties all = overrides;
-  for (const auto& [name, value] : engine().system_properties())
+Properties with_defaults(Properties all, const Engine& engine, const ServerSettings& settings) {
+  for (const auto& [name, value] : engine.system_properties())
     if (const auto rule = find_property(name)) all.emplace((*rule)->name, (*rule)->check(value).value_or(value));
   // The file's other streams settings are not stored with a query, so that a restart can change them.
-  for (const auto& [name, value] : backend.settings.query_defaults)
+  for (const auto& [name, value] : settings.query_defaults)
     if (name.starts_with("ksql.") || name == "auto.offset.reset") all.emplace(name, value);
   return all;
 }
+
+Properties Session::properties() const { return with_defaults(overrides, engine(), backend.settings); }
 
 SqlResult<Statement> Session::parse(const StatementText& text) const {
   HW_TRY(checked(memory->resize(memory_of(text.text, variables))));
@@ -121,6 +122,20 @@ http::Headers Session::forwarded_headers() const {
 
 SqlResult<void> Session::require_command_permission() const {
   return require(*user, backend.settings.command_permission, backend.settings.command_topic());
+}
+
+bool changes_session(StatementKind kind) { return kind >= StatementKind::set && kind <= StatementKind::undefine; }
+
+SqlResult<void> apply_to_session(const Statement& statement, Properties& overrides, Variables& variables) {
+  const StatementKind kind = statement.kind;
+  if (kind == StatementKind::set) HW_TRY(set_property(overrides, statement.name, statement.value));
+  if (kind == StatementKind::unset) {
+    HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
+    overrides.erase(std::string(rule->name));
+  }
+  if (kind == StatementKind::define) variables[upper_case(statement.name)] = statement.value;
+  if (kind == StatementKind::undefine) variables.erase(upper_case(statement.name));
+  return {};
 }
 
 SqlResult<Json> parse_body(const http::Request& request) {

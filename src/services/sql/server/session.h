@@ -67,6 +67,11 @@ struct Session {
   SqlResult<void> require_command_permission() const;
 };
 
+// Adds the properties of ALTER SYSTEM, and then those of the server's file.
+Properties with_defaults(Properties all, const Engine& engine, const ServerSettings& settings);
+// SET, UNSET, DEFINE and UNDEFINE.
+bool changes_session(StatementKind kind);
+SqlResult<void> apply_to_session(const Statement& statement, Properties& overrides, Variables& variables);
 // A request's body, which must be a JSON object.
 SqlResult<Json> parse_body(const http::Request& request);
 // The statements of the member "ksql" or "sql".

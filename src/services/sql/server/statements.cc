@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "services/sql/runtime/query_properties.h"
+#include "services/sql/runtime/row_deletion.h"
 #include "services/sql/server/audit.h"
 #include "services/sql/server/errors.h"
 #include "services/sql/server/inserts.h"
@@ -18,13 +18,7 @@ using Kind = StatementKind;
 using Handler = SqlResult<Json> (*)(Session&, const Statement&);
 
 SqlResult<Json> change_session(Session& session, const Statement& statement) {
-  if (statement.kind == Kind::set) HW_TRY(set_property(session.overrides, statement.name, statement.value));
-  if (statement.kind == Kind::unset) {
-    HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
-    session.overrides.erase(std::string(rule->name));
-  }
-  if (statement.kind == Kind::define) session.variables[upper_case(statement.name)] = statement.value;
-  if (statement.kind == Kind::undefine) session.variables.erase(upper_case(statement.name));
+  HW_TRY(apply_to_session(statement, session.overrides, session.variables));
   return Json();
 }
 
@@ -37,6 +31,14 @@ SqlResult<Json> insert_values(Session& session, const Statement& statement) {
   return Json();
 }
 
+SqlResult<Json> delete_rows(Session& session, const Statement& statement) {
+  HW_ASSIGN(const SourcePtr table, insert_target(session, statement));
+  HW_ASSIGN(const DeletedKeys deleted, evaluate_delete(statement, session.engine().catalog()));
+  HW_ASSIGN(const bool may_read, is_granted(require(*session.user, api::AclOperation::read, table->topic)));
+  HW_TRY(write_tombstones(deleted, *session.clients, session.registry, may_read));
+  return Json();
+}
+
 SqlResult<Json> refuse(Session&, const Statement& statement) {
   if (statement.kind == Kind::run_script)
     return invalid("RUN SCRIPT is a command of the shell. Send the file's statements instead.", statement.position);
@@ -45,6 +47,7 @@ SqlResult<Json> refuse(Session&, const Statement& statement) {
 
 Handler handler_of(Kind kind) {
   static const std::map<Kind, Handler> handlers = {{Kind::insert_values, insert_values},
+                                                   {Kind::delete_rows, delete_rows},
                                                    {Kind::explain, explain},
                                                    {Kind::set, change_session},
                                                    {Kind::unset, change_session},
@@ -99,6 +102,10 @@ class Validator {
       HW_TRY(insert_target(session_, statement));
       HW_TRY(evaluate_insert(statement, state_->engine.catalog()));
     }
+    if (handler == delete_rows) {
+      HW_TRY(insert_target(session_, statement));
+      HW_TRY(evaluate_delete(statement, state_->engine.catalog()));
+    }
     if (handler != run_command) return {};
     HW_ASSIGN(const Applied applied, validate_command(session_, statement, state_->engine, environment_));
     if (applied.topic_to_delete) environment_.assume_deleted(applied.topic_to_delete->topic);
@@ -148,16 +155,20 @@ class Results {
   std::string text_;
 };
 
-// The server creates no topic before the first statement that stores something.
+}  // namespace
+
 SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts) {
   Backend& backend = session.backend;
   const ProcessingLogSettings& log = backend.settings.processing_log;
   if (log.stream.empty() || session.state->sequence >= 0) return {};
-  const auto stores = [&](const StatementText& text) {
-    const SqlResult<Statement> statement = session.parse(text);
-    return statement && is_command(statement->kind);
+  const auto needs_it = [&](const StatementText& text) {
+    const SqlResult<Statement> parsed = session.parse(text);
+    if (!parsed) return false;
+    const Statement& statement = parsed->inner ? *parsed->inner : *parsed;
+    return is_command(parsed->kind) || (statement.kind == Kind::describe_source && statement.name == log.stream) ||
+           (statement.query && statement.query->from.name == log.stream);
   };
-  if (std::ranges::none_of(texts, stores) || !session.require_command_permission()) return {};
+  if (std::ranges::none_of(texts, needs_it) || !session.require_command_permission()) return {};
   HW_TRY(backend.processing_log.ensure_topic());
   const std::string text = processing_log_statement(log.stream, log.topic);
   HW_ASSIGN(const Statement statement, parse_statement({text}));
@@ -169,8 +180,6 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
   }));
   return session.refresh();
 }
-
-}  // namespace
 
 http::Response run_statements(Backend& backend, const http::ExchangePtr& exchange) {
   const SqlResult<Json> body = parse_body(exchange->request());

@@ -8,10 +8,18 @@ namespace highwater::sql {
 // Validates all statements first, so that a mistake late in a script changes nothing.
 http::Response run_statements(Backend& backend, const http::ExchangePtr& exchange);
 
+// Declares it if the command topic is empty and one of the statements stores something or names that stream. Until
+// then, the server creates no topic. Refresh the session first.
+SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts);
+
 // commands.cc: statements that change the catalog. The first applies one to `engine` without any effect.
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
                                     ClusterEnvironment& environment);
 SqlResult<Json> run_command(Session& session, const Statement& statement);
+// The key of its record in the command topic.
+std::string command_id(const Statement& statement);
+// So that a new query sees every record that is written after its statement has returned, however late it starts.
+SqlResult<StartPositions> start_offsets(Clients& clients, const PersistentQuery& query);
 
 // listings.cc
 SqlResult<Json> show_sources(Session& session, const Statement& statement);

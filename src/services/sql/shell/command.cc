@@ -110,6 +110,7 @@ int run_shell(ScriptRunner& runner, std::atomic<bool>& interrupted) {
       }
       if (!may_hold_secrets(text)) editor.remember(text.substr(0, text.find_last_not_of('\n') + 1));
       if (const Result<void> done = runner.run(text); !done) services::report(done.error());
+      if (runner.has_exited()) return 0;
       interrupted = false;
     }
     text.clear();

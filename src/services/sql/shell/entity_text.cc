@@ -220,7 +220,11 @@ std::string entity_text(const Json& entity) {
       {"query_descriptions", [](It it) { return each(it["queryDescriptions"], query_text); }},
       {"function_names",
        [](It it) { return table(it["functions"], {{"Function", "name"}, {"Category", "category"}}); }},
-      {"describe_function", [](It it) { return table(it["functions"], {{"Signature", "description"}}); }},
+      {"describe_function",
+       [](It it) {
+         return table(it["functions"], {{"Signature", "description"}}) +
+                section("Statement", it["description"], block(it["description"].text()));
+       }},
       {"properties", [](It it) { return table(it["properties"], {{"Property", "name"}, {"Value", "value"}}); }},
       {"variables", [](It it) { return table(it["variables"], {{"Variable", "name"}, {"Value", "value"}}); }},
       {"connector_list",

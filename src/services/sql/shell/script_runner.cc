@@ -4,24 +4,23 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <fstream>
 #include <iostream>
 #include <system_error>
 
-#include "foundation/base/saved_text.h"
 #include "foundation/base/whole_number.h"
 #include "io/linux/clock.h"
 #include "services/sql/shell/entity_text.h"
+#include "services/sql/syntax/lexer.h"
+#include "services/sql/syntax/script.h"
 
 namespace highwater::sql {
 namespace {
 
 using Kind = StatementKind;
 
-constexpr std::size_t max_script_bytes = std::size_t{256} << 20;
 constexpr std::size_t max_shown_line_bytes = 300;
 constexpr int max_script_depth = 16;
 
@@ -54,17 +53,13 @@ std::string located(std::string_view message, const StatementText& text, std::st
   return fmt::format("{}\n  {}\n  {:>{}}", head, line, '^', width_of(line + ' ', at->column - 1) + 1);
 }
 
-Result<std::string> read_script(std::istream& file) {
-  std::string bytes;
-  for (std::array<char, 65536> chunk{}; file;) {
-    file.read(chunk.data(), chunk.size());
-    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
-    if (bytes.size() > max_script_bytes)
-      return failure(fmt::format("it is larger than {} MiB", max_script_bytes >> 20));
-  }
-  if (!file.eof()) return failure(std::generic_category().message(errno));
-  HW_ASSIGN(SavedText saved, decode_saved_text(bytes));
-  return std::move(saved.text);
+// As in the shell, it needs no semicolon.
+bool is_exit(const StatementText& text) {
+  Lexer lexer(text.text);
+  const Token word = lexer.next();
+  const Token next = lexer.next();
+  return (word.is("EXIT") || word.is("QUIT")) &&
+         (next.is(";") || next.kind == TokenKind::end || next.position.line > word.position.line);
 }
 
 std::unexpected<Failure> no_response(const http::ClientError& error) {
@@ -91,7 +86,8 @@ void collect_names(const Json& json, std::set<std::string>& names) {
 
 Result<void> ScriptRunner::run(std::string_view script, const std::string& origin) {
   for (const StatementText& text : split_statements(script)) {
-    if (interrupted_) break;
+    has_exited_ = has_exited_ || is_exit(text);
+    if (interrupted_ || has_exited_) break;
     const Result<void> done = run_statement(text);
     std::fflush(stdout);
     if (!done) return failure(located(done.error().text, text, script, origin));

@@ -29,6 +29,8 @@ class ScriptRunner {
   // "-" is standard input.
   Result<void> run_file(const std::string& path);
 
+  // After `exit`, no statement runs.
+  bool has_exited() const { return has_exited_; }
   const services::Endpoint& endpoint() const { return endpoint_; }
   // The server's functions, streams, tables, columns and query ids. Asks again after each statement.
   const std::set<std::string>& names();
@@ -47,6 +49,7 @@ class ScriptRunner {
   const std::atomic<bool>& interrupted_;
   Json properties_ = Json::object();
   std::int64_t sequence_ = -1;
+  bool has_exited_ = false;
   int depth_ = 0;  // of RUN SCRIPT
   std::set<std::string> names_;
 };

@@ -49,6 +49,7 @@ class StatementParser {
   Kind statement() {
     if (in_.accept("CREATE")) return create();
     if (in_.accept("INSERT", "INTO")) return insert();
+    if (in_.accept("DELETE", "FROM")) return delete_rows();
     if (in_.accept("DROP")) return drop();
     if (in_.accept("ALTER")) return alter();
     if (in_.accept("SHOW") || in_.accept("LIST")) return show();
@@ -145,6 +146,7 @@ class StatementParser {
       return Kind::create_type;
     }
     out_.or_replace = in_.accept("OR", "REPLACE");
+    if (in_.accept("FUNCTION")) return function();
     connector_kind();
     if (!out_.value.empty() && !out_.or_replace && in_.accept("CONNECTOR")) {
       new_name();
@@ -163,6 +165,30 @@ class StatementParser {
     properties();
     if (out_.columns.empty() && !out_.read_only && in_.accept("AS")) return query(Kind::create_as_select);
     return Kind::create_source;
+  }
+
+  Kind function() {
+    new_name();
+    out_.name = upper_case(out_.name);  // as in a call
+    in_.expect("(");
+    for (bool more = !in_.peek().is(")"); more; more = in_.accept(",")) {
+      ColumnDefinition& parameter = out_.columns.emplace_back(ColumnDefinition{.position = in_.position()});
+      parameter.name = in_.identifier();
+      parameter.type = read_type(in_);
+    }
+    in_.expect(")");
+    in_.expect("RETURNS");
+    out_.type = std::make_shared<TypeName>(read_type(in_));
+    in_.expect("RETURN");
+    out_.body = read_expression(in_);
+    return Kind::create_function;
+  }
+
+  Kind delete_rows() {
+    name();
+    in_.expect("WHERE");
+    out_.body = read_expression(in_);
+    return Kind::delete_rows;
   }
 
   Kind insert() {
@@ -189,6 +215,8 @@ class StatementParser {
     Kind kind = Kind::drop_source;
     if (in_.accept("TYPE")) {
       kind = Kind::drop_type;
+    } else if (in_.accept("FUNCTION")) {
+      kind = Kind::drop_function;
     } else if (in_.accept("CONNECTOR")) {
       kind = Kind::drop_connector;
     } else if (!source_kind()) {
@@ -196,6 +224,7 @@ class StatementParser {
     }
     out_.conditional = in_.accept("IF", "EXISTS");
     name();
+    if (kind == Kind::drop_function) out_.name = upper_case(out_.name);
     out_.delete_topic = kind == Kind::drop_source && in_.accept("DELETE", "TOPIC");
     return kind;
   }

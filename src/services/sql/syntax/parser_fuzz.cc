@@ -33,6 +33,7 @@ std::vector<Input> seeds() {
            "SELECT CASE WHEN a NOT IN (1, -.5, 1e3) THEN CAST(b[1] AS INT) ELSE REDUCE(c, 0, (s, x) => s % x) END FROM "
            "s;",
            "SELECT MAP('a':=ARRAY[STRUCT(f:=NULL)]) FROM s WHERE a LIKE 'b' ESCAPE '!' OR b || c BETWEEN 1 AND -d;",
+           "CREATE FUNCTION f(a INT, b ARRAY<INT>) RETURNS INT RETURN a + b[1]; DELETE FROM t WHERE k IN (f(1), 2);",
            "INSERT INTO s (a) VALUES (1); PRINT a-b FROM BEGINNING; EXPLAIN SELECT 1 FROM s; ASSERT SCHEMA ID 1;",
        }) {
     all.emplace_back(text.begin(), text.end());

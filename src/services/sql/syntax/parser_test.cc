@@ -37,8 +37,10 @@ TEST_CASE("every kind of statement parses") {
   const auto parts = split_statements(R"(
     CREATE SOURCE TABLE IF NOT EXISTS t (k INT PRIMARY KEY, h BYTES HEADER('a;b')) WITH (a=1);
     CREATE OR REPLACE STREAM s AS SELECT * FROM t; INSERT INTO s WITH (query_id='q') SELECT a FROM t;
-    INSERT INTO s (a) VALUES (1); DROP TABLE IF EXISTS t DELETE TOPIC; ALTER STREAM s ADD COLUMN a INT, ADD b INT;
+    INSERT INTO s (a) VALUES (1); DELETE FROM t WHERE k IN (1, 2);
+    DROP TABLE IF EXISTS t DELETE TOPIC; ALTER STREAM s ADD COLUMN a INT, ADD b INT;
     CREATE TYPE p AS STRUCT<a MAP<STRING, ARRAY<DECIMAL(4, 2)>>>; DROP TYPE p; -- a comment;
+    CREATE OR REPLACE FUNCTION f(a INT, b ARRAY<p>) RETURNS INT RETURN a + 1; DROP FUNCTION IF EXISTS f;
     TERMINATE ALL; PAUSE q; RESUME q; ALTER SYSTEM 'a'='b'; SELECT a->*, t.* FROM t; EXPLAIN SELECT 1 FROM t;
     SET 'a'='b'; UNSET 'a'; DEFINE a='b'; UNDEFINE a; /* another; */ LIST TABLES EXTENDED; SHOW ALL TOPICS;
     SHOW QUERIES; SHOW FUNCTIONS; SHOW PROPERTIES; SHOW TYPES; SHOW VARIABLES; SHOW SINK CONNECTORS;
@@ -52,6 +54,13 @@ TEST_CASE("every kind of statement parses") {
     CHECK(statement->kind == static_cast<StatementKind>(i));
   }
   CHECK_FALSE(split_statements("SELECT 'a;")[0].terminated);
+}
+
+TEST_CASE("the words of DELETE and CREATE FUNCTION are still names") {
+  for (const char* text : {"SELECT return, returns, delete AS function FROM function return;",
+                           "CREATE STREAM function (returns INT, return INT);",
+                           "CREATE FUNCTION returns(return INT) RETURNS returns RETURN return;"})
+    CHECK(outcome(text) == text);
 }
 
 TEST_CASE("a formatted query is the text it came from") {

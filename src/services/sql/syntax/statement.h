@@ -98,10 +98,13 @@ enum class StatementKind : std::uint8_t {
   create_as_select,    // source_kind, name, properties, query, or_replace, conditional
   insert_select,       // name, properties, query
   insert_values,       // name, columns (names only), values
+  delete_rows,         // name, body: the condition
   drop_source,         // source_kind, name, conditional, delete_topic
   alter_source,        // source_kind, name, columns
   create_type,         // name, type, conditional
   drop_type,           // name, conditional
+  create_function,     // name, columns: the parameters; type: the result; body, or_replace, conditional
+  drop_function,       // name, conditional
   terminate,           // name or all
   pause,               // name or all
   resume,              // name or all
@@ -143,6 +146,7 @@ struct Statement {
   std::vector<ColumnDefinition> columns;
   std::vector<WithProperty> properties;
   std::vector<ExprPtr> values;
+  ExprPtr body;
   std::shared_ptr<const Query> query;
   std::shared_ptr<const Statement> inner;
   std::shared_ptr<const TypeName> type;

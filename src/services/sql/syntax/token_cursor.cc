@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "foundation/base/nearest_word.h"
+#include "foundation/base/utf8.h"
 #include "foundation/base/whole_number.h"
 #include "services/sql/syntax/parser.h"
 
@@ -26,7 +27,7 @@ std::string keyword_hint(const Token& token, std::span<const std::string_view> c
 // For syntax that other SQL dialects have, and for quotes from a word processor.
 std::string_view dialect_hint(const Token& first, const Token* previous, const Token& token, const Token& next) {
   if (token.is("DISTINCT")) return " Use GROUP BY or COUNT_DISTINCT instead of DISTINCT.";
-  if (previous == nullptr && (token.is("UPDATE") || token.is("DELETE")))
+  if (previous == nullptr && token.is("UPDATE"))
     return " Records cannot be changed. To replace a row of a table, INSERT one with the same key.";
   if (first.is("INSERT") && token.is(",") && next.is("(")) return " Write one INSERT per row.";
   for (const std::string_view quote : {"\u2018", "\u2019", "\u201c", "\u201d"})
@@ -103,6 +104,11 @@ std::int64_t TokenCursor::integer() {
 }
 
 std::string TokenCursor::hint() const {
+  // What a client sends that has read a file in the wrong encoding.
+  if (tokens_.front().text == "\u00ef" ||
+      std::ranges::any_of(tokens_, [](const Token& it) { return it.is({"\0", 1}); }))
+    return " The text looks like UTF-16 or a byte order mark that was read in another encoding. Save it as plain "
+           "UTF-8.";
   const std::string_view dialect =
       dialect_hint(tokens_.front(), next_ == 0 ? nullptr : &tokens_[next_ - 1], peek(), peek(1));
   if (!dialect.empty()) return std::string(dialect);
@@ -127,7 +133,7 @@ void TokenCursor::unexpected(std::string_view wanted) {
     text += tried_[i];
   }
   text += token.kind == TokenKind::end ? ", but the statement ends."
-                                       : ", but found '" + std::string(token.text.substr(0, max_shown_bytes)) + "'.";
+                                       : ", but found '" + printable(token.text.substr(0, max_shown_bytes)) + "'.";
   fail(text + hint(), token.position);
 }
 

@@ -96,6 +96,10 @@ class CaseRunner {
     if (statement.kind == StatementKind::insert_values) {
       HW_ASSIGN(const InsertedRecord record, encode_insert(statement, engine_.catalog(), cluster_.registry()));
       write(record.topic, {record.key, record.value, record.timestamp.value_or(0)});
+    } else if (statement.kind == StatementKind::delete_rows) {
+      HW_ASSIGN(const DeletedKeys deleted, evaluate_delete(statement, engine_.catalog()));
+      HW_ASSIGN(const std::vector<InsertedRecord> tombstones, encode_delete(deleted, cluster_.registry()));
+      for (const InsertedRecord& record : tombstones) write(record.topic, {record.key, record.value, 0});
     } else if (statement.kind == StatementKind::set) {
       properties_[statement.name] = statement.value;
     } else if (statement.kind == StatementKind::unset) {

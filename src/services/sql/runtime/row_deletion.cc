@@ -1,0 +1,124 @@
+#include "services/sql/runtime/row_deletion.h"
+
+#include <fmt/core.h>
+
+#include <future>
+
+#include "client/producer/partitioner.h"
+#include "services/sql/runtime/threads.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr std::size_t sampled_keys = 10'000;
+constexpr kafka::Milliseconds search_limit{60'000};
+constexpr kafka::Milliseconds search_poll{100};
+constexpr std::size_t max_tombstones = 10 * max_deleted_keys;
+
+using KeyPlace = std::pair<std::int32_t, std::string>;  // the partition and the key's bytes
+
+class RowSearch {
+ public:
+  RowSearch(const DeletedKeys& deleted, const RegistryPtr& registry, std::int32_t partitions)
+      : topic_(deleted.table->topic),
+        wanted_(deleted.keys.begin(), deleted.keys.end()),
+        codec_(topic_format(*deleted.table, registry).key->clone()),
+        partitions_(partitions) {}
+
+  KeyPlace usual_place(const std::string& key) const {
+    return {client::partition_of_key(as_bytes(key), partitions_), key};
+  }
+
+  // Where the rows with the wanted keys are, or nothing if the sample has no unusual key.
+  SqlResult<std::optional<std::set<KeyPlace>>> run(Clients& clients) {
+    HW_ASSIGN(const auto ends, clients.end_of(topic_));
+    HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
+    kafka::Partitions unread;
+    for (const auto& [partition, end] : ends)
+      if (end.offset > 0) unread.insert(partition);
+    if (const auto assigned = consumer.assign(unread); !assigned) return read_error(assigned.error());
+    const Deadline deadline(search_limit);
+    while (!unread.empty() && (has_unusual_key_ || keys_read_ < sampled_keys)) {
+      if (deadline.has_passed())
+        return unavailable(
+            fmt::format("Nothing was deleted: topic '{}' could not be searched for the keys within {} s.", topic_,
+                        search_limit.count() / 1000));
+      const auto records = consumer.poll(search_poll);
+      if (!records) return read_error(records.error());
+      for (const kafka::Received& record : *records) HW_TRY(visit(record));
+      std::erase_if(unread, [&](const kafka::Partition& partition) {
+        return consumer.position(partition).value_or(-1) >= ends.at(partition).offset;
+      });
+    }
+    return has_unusual_key_ ? std::optional(found_) : std::nullopt;
+  }
+
+ private:
+  std::unexpected<Error> read_error(const kafka::Error& error) const {
+    return cluster_error(fmt::format("Cannot search topic '{}' for the keys", topic_), error);
+  }
+
+  SqlResult<void> visit(const kafka::Received& record) {
+    ++keys_read_;
+    if (!record.key) return {};
+    const streams::Result<bool> decoded = codec_->decode(*record.key, &key_);
+    if (!decoded && decoded.error().kind == streams::Error::Kind::unreachable) return unavailable(decoded.error().text);
+    if (!decoded.value_or(false)) return {};  // queries skip it too
+    const KeyPlace place{record.partition, *record.key};
+    if (std::string usual; !has_unusual_key_)
+      has_unusual_key_ = !codec_->encode(&key_, usual) || usual_place(usual) != place;
+    if (!wanted_.contains(key_)) return {};
+    if (record.value) {
+      found_.insert(place);
+    } else {
+      found_.erase(place);
+    }
+    if (found_.size() <= max_tombstones) return {};
+    return invalid(fmt::format("Nothing was deleted: the keys occur in more than {} forms.", max_tombstones));
+  }
+
+  std::string topic_;
+  std::set<Row> wanted_;
+  std::unique_ptr<streams::Codec> codec_;
+  std::int32_t partitions_;
+  Row key_;
+  std::size_t keys_read_ = 0;
+  bool has_unusual_key_ = false;
+  std::set<KeyPlace> found_;
+};
+
+SqlResult<void> deliver_tombstones(kafka::Producer& producer, const std::string& topic,
+                                   const std::set<KeyPlace>& places) {
+  std::vector<kafka::Record> records;
+  for (const auto& [partition, key] : places) records.push_back({.topic = topic, .key = key, .partition = partition});
+  const auto done = std::make_shared<std::promise<kafka::Deliveries>>();
+  std::future<kafka::Deliveries> future = done->get_future();
+  producer.send_all(records, kafka::BadRecord::fails_all,
+                    [done](kafka::Deliveries deliveries) { done->set_value(std::move(deliveries)); });
+  const kafka::Deliveries deliveries = future.get();
+  if (!deliveries) return cluster_error("Cannot delete the rows", deliveries.error());
+  for (const auto& delivered : *deliveries)
+    if (!delivered) return cluster_error("Cannot delete all of the rows", delivered.error());
+  return {};
+}
+
+}  // namespace
+
+SqlResult<void> write_tombstones(const DeletedKeys& deleted, Clients& clients, const RegistryPtr& registry,
+                                 bool may_read) {
+  const std::string& topic = deleted.table->topic;
+  HW_ASSIGN(const std::vector<InsertedRecord> tombstones, encode_delete(deleted, registry));
+  HW_ASSIGN(const ProducerPtr producer, clients.producer_for(topic));
+  HW_ASSIGN(const kafka::Partitions partitions, clients.partitions_of(topic));
+  if (partitions.empty()) return unavailable(fmt::format("Topic '{}' has no partitions yet.", topic));
+  RowSearch search(deleted, registry, static_cast<std::int32_t>(partitions.size()));
+  if (may_read) {
+    HW_ASSIGN(const auto found, search.run(clients));
+    if (found) return deliver_tombstones(*producer, topic, *found);
+  }
+  std::set<KeyPlace> places;
+  for (const InsertedRecord& tombstone : tombstones) places.insert(search.usual_place(tombstone.key.value_or("")));
+  return deliver_tombstones(*producer, topic, places);
+}
+
+}  // namespace highwater::sql
