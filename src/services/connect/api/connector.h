@@ -135,6 +135,11 @@ struct OtherTopics {
   std::vector<std::string> read;
 };
 
+struct TopicName {
+  std::string name;
+  bool is_prefix = false;
+};
+
 struct ConnectorClass {
   std::string_view name;        // the Java class that configurations name
   std::string_view task_class;  // for the task configurations, which Apache's workers may read later
@@ -156,6 +161,10 @@ struct ConnectorClass {
   OffsetUse (*offset_use)(const Config& config) = nullptr;
   bool stores_positions = false;  // a sink that keeps them in its target, and checks their topic ids itself
   OtherTopics (*other_topics)(const Config& config) = nullptr;
+  // Optional, for a source that writes neither to `topic` nor below `topic.prefix` and a dot.
+  TopicName (*written_topics)(const Config& config) = nullptr;
+  // Optional, for a source that supports exactly-once delivery only with some settings.
+  bool (*resumes_exactly)(const Config& config) = nullptr;
 
   bool is_sink() const { return start_sink != nullptr; }
 };

@@ -69,7 +69,9 @@ void check_source(ConnectorConfig& config, const WorkerConfig& worker) {
   if (common.text("exactly.once.support") == "required") {
     if (worker.exactly_once != ExactlyOnce::enabled)
       config.errors.emplace("exactly.once.support", "This worker does not have exactly-once source support enabled.");
-    if (!config.type->supports_exactly_once) common.reject("exactly.once.support", "The connector does not support it");
+    const auto resumes_exactly = config.type->resumes_exactly;
+    if (!config.type->supports_exactly_once || (resumes_exactly != nullptr && !resumes_exactly(config.own)))
+      common.reject("exactly.once.support", "The connector does not support it");
   }
   if (common.text("transaction.boundary") == "connector" && !config.type->defines_transactions)
     common.reject("transaction.boundary", "The connector does not define transaction boundaries");

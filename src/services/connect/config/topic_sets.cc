@@ -114,7 +114,12 @@ TopicSets data_topics(const ConnectorConfig& config) {
     return sets.empty() ? topics_matching(config.common.text("topics.regex")) : sets;
   }
   if (config.own.has("topic")) sets.insert({config.own.text("topic")});
-  if (config.own.has("topic.prefix")) sets.insert({config.own.text("topic.prefix") + ".", true});
+  if (config.type->written_topics != nullptr) {
+    const TopicName written = config.type->written_topics(config.own);
+    sets.insert({written.name, written.is_prefix});
+  } else if (config.own.has("topic.prefix")) {
+    sets.insert({config.own.text("topic.prefix") + ".", true});
+  }
   if (sets.empty()) sets.insert(all_topics());
   if (config.type->other_topics != nullptr)
     for (const std::string& topic : config.type->other_topics(config.own).written) sets.insert({topic});

@@ -39,6 +39,7 @@ class Rows {
   std::int64_t integer(int row, int column) const;
   bool is_null(int row, int column) const { return PQgetisnull(result_.get(), row, column) != 0; }
   bool flag(int row, int column) const { return text(row, column) == "t"; }
+  PGresult* native() const { return result_.get(); }
 
   std::string_view sql_state() const;
   // Retriable for a lost connection, a shutdown, a lack of resources, a deadlock and the like.
