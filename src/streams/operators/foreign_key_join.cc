@@ -1,8 +1,12 @@
 // The foreign-key join (KIP-213). A left row subscribes at the task of its right row, which responds now and after each
 // change. Responses carry a hash of the left row, so that those for an outdated row are dropped.
+//
+// An inner join's subscription gets no response if the right row is missing. If an outdated response may thus have been
+// the last one, the current row subscribes again and asks for a response in any case.
 #include <xxhash.h>
 
 #include <algorithm>
+#include <map>
 
 #include "streams/operators/task.h"
 #include "streams/operators/topics.h"
@@ -12,7 +16,8 @@ namespace {
 
 enum class Instruction : std::uint8_t { unsubscribe, unsubscribe_and_respond, respond_always, respond_if_found };
 
-// A subscription, whose payload is the left key, or a response, whose payload is the right row.
+// A subscription, whose payload is the left key, or a response, whose payload is the right row. The response to
+// `unsubscribe` has that instruction, and the foreign key as its payload.
 struct JoinMessage {
   std::int64_t partition = 0;  // of the left row
   std::int64_t hash = 0;
@@ -86,11 +91,15 @@ class SubscribeNode final : public ForeignKeyNode {
     if (subscribes) send(event, new_key, message);
   }
 
- private:
   NullableBytes key_of(const Event& event, const void* row) {
     return row == nullptr ? std::nullopt : right_keys_.encode(foreign_key_(with_value(event, row)));
   }
+  void subscribe_again(const Event& event, NullableBytes foreign_key, std::int64_t hash) {
+    send(event, foreign_key,
+         {.partition = task_.options().partition, .hash = hash, .payload = left_keys_.encode_key(left_format_, event)});
+  }
 
+ private:
   JoinKind kind_;
   Mapper foreign_key_;
 };
@@ -98,8 +107,8 @@ class SubscribeNode final : public ForeignKeyNode {
 // Its parents are the subscriptions and the right table.
 class RespondNode final : public ForeignKeyNode {
  public:
-  RespondNode(Task& task, const NodeSpec& spec, const Format& left, const Format& right)
-      : ForeignKeyNode(task, spec, left, right), subscriptions_(task.store(spec.stores.front())) {}
+  RespondNode(Task& task, const NodeSpec& spec, const Format& left, const Format& right, JoinKind kind)
+      : ForeignKeyNode(task, spec, left, right), kind_(kind), subscriptions_(task.store(spec.stores.front())) {}
 
   void process(const Event& event, Side side) override { side == Side::left ? subscribe(event) : notify(event); }
 
@@ -115,7 +124,13 @@ class RespondNode final : public ForeignKeyNode {
       subscriptions_.put(key, {}, stays ? raw_bytes(event.value) : std::nullopt, event.timestamp);
       row = task_.node(spec_.parents.back()).lookup({.key = right_keys_.decode(foreign_key)});
     }
-    if (message.instruction == Instruction::unsubscribe) return;
+    if (message.instruction == Instruction::unsubscribe) {
+      // The row may be back by now. The inverted hash makes earlier releases drop this confirmation.
+      if (kind_ == JoinKind::inner)
+        send(event, message.payload,
+             {message.partition, ~message.hash, Instruction::unsubscribe, raw_bytes(event.key)});
+      return;
+    }
     if (message.instruction == Instruction::respond_if_found && row.value == nullptr) return;
     event.timestamp = std::max(event.timestamp, row.timestamp);
     respond(event, message, right_values_.encode(stays ? row.value : nullptr));
@@ -134,28 +149,57 @@ class RespondNode final : public ForeignKeyNode {
     send(event, subscription.payload, {.partition = subscription.partition, .hash = subscription.hash, .payload = row});
   }
 
+  JoinKind kind_;
   Store& subscriptions_;
 };
 
 class ResolveNode final : public ForeignKeyNode {
  public:
-  ResolveNode(Task& task, const NodeSpec& spec, const Format& left, const Format& right, JoinKind kind, Joiner joiner)
-      : ForeignKeyNode(task, spec, left, right), kind_(kind), joiner_(std::move(joiner)) {}
+  ResolveNode(Task& task, const NodeSpec& spec, const Format& left, const Format& right, JoinKind kind, Joiner joiner,
+              NodeId subscriber)
+      : ForeignKeyNode(task, spec, left, right),
+        kind_(kind),
+        joiner_(std::move(joiner)),
+        subscriber_(static_cast<SubscribeNode&>(task.node(subscriber))) {}
 
   void process(const Event& response, Side) override {
     const JoinMessage message = parse(raw_bytes(response.value));
     Event event = with_value(response, nullptr);
     left_keys_.decode_key(left_format_, raw_bytes(response.key), event);
     const void* left = task_.node(spec_.lookups.front()).lookup(event).value;
-    if (hash_of(left) != message.hash) return task_.drop();
+    const std::int64_t hash = hash_of(left);
+    const std::string_view key = raw_bytes(response.key).value_or("");
+    if (message.instruction == Instruction::unsubscribe) {
+      if (subscriber_.key_of(event, left) == message.payload) ask_again(event, key, message.payload, hash);
+      return;
+    }
+    if (const auto asked = asked_.find(key); asked != asked_.end() && asked->second == message.hash)
+      asked_.erase(asked);
+    if (hash != message.hash) {
+      task_.drop();
+      if (kind_ != JoinKind::inner || message.payload) return;
+      const NullableBytes foreign_key = subscriber_.key_of(event, left);
+      return foreign_key ? ask_again(event, key, foreign_key, hash) : forward(event);
+    }
     const void* right = right_values_.decode(message.payload);
     const bool has_result = left != nullptr && (right != nullptr || kind_ == JoinKind::left);
     forward(with_value(event, has_result ? joiner_(event, left, right) : nullptr));
   }
 
  private:
+  static constexpr std::size_t max_asked = 10'000;
+
+  void ask_again(const Event& event, std::string_view key, NullableBytes foreign_key, std::int64_t hash) {
+    if (asked_.size() == max_asked) asked_.clear();
+    const auto [entry, is_new] = asked_.emplace(key, hash);
+    if (is_new || std::exchange(entry->second, hash) != hash) subscriber_.subscribe_again(event, foreign_key, hash);
+  }
+
   JoinKind kind_;
   Joiner joiner_;
+  SubscribeNode& subscriber_;
+  // By left key: the hash for which a response is on its way. It only saves repeated requests.
+  std::map<std::string, std::int64_t, std::less<>> asked_;
 };
 
 std::int32_t left_partition(const Event& response) {
@@ -179,16 +223,17 @@ NodeId Graph::join_foreign_key(NodeId left, NodeId right, JoinKind kind, Mapper 
   const NodeId responses =
       graph.add({.kind = "respond",
                  .parents = {add_round_trip(graph, subscriptions, {prefix + "-subscriptions"}, raw_format()), right},
-                 .create = node_factory<RespondNode>(left_format, right_format),
+                 .create = node_factory<RespondNode>(left_format, right_format, kind),
                  .stores = {graph.add_store(
                      {.name = prefix + "-subscriptions", .format = raw_format(), .is_queryable = false}, "")},
                  .is_copartitioned = true});
-  const NodeId joined = graph.add(
-      {.kind = "join",
-       .parents = {add_round_trip(graph, responses, {prefix + "-responses"}, raw_format(), left_partition)},
-       .create = node_factory<ResolveNode>(std::move(left_format), std::move(right_format), kind, std::move(joiner)),
-       .lookups = {left},
-       .is_copartitioned = true});
+  const NodeId joined =
+      graph.add({.kind = "join",
+                 .parents = {add_round_trip(graph, responses, {prefix + "-responses"}, raw_format(), left_partition)},
+                 .create = node_factory<ResolveNode>(std::move(left_format), std::move(right_format), kind,
+                                                     std::move(joiner), subscriptions),
+                 .lookups = {left},
+                 .is_copartitioned = true});
   return to_table(joined, std::move(result));
 }
 
