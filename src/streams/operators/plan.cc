@@ -60,6 +60,63 @@ void add_once(std::vector<std::size_t>& items, std::size_t item) {
   if (std::ranges::count(items, item) == 0) items.push_back(item);
 }
 
+void describe_paths(Plan& plan) {
+  std::vector<std::set<std::size_t>> sources;  // by node: the topics whose records reach it
+  std::vector<bool> follows_table;
+  for (const NodeSpec& node : plan.graph.nodes) {
+    std::set<std::size_t> own;
+    bool is_table = node.table != TableKind::none;
+    if (node.topic && node.parents.empty()) own.insert(*node.topic);
+    for (const NodeId parent : node.parents) {
+      own.merge(std::set(sources[std::to_underlying(parent)]));
+      is_table = is_table || follows_table[std::to_underlying(parent)];
+    }
+    Subtopology& part = plan.subtopologies.at(node.subtopology);
+    if (!node.stores.empty())
+      for (const std::size_t topic : own) add_once(part.stateful_inputs, topic);
+    part.has_stream_sink |=
+        node.topic && !node.parents.empty() && !is_table && !plan.graph.topics[*node.topic].is_internal;
+    part.needs_time_order |= node.needs_time_order;
+    part.closes_windows |= node.closes_windows;
+    sources.push_back(std::move(own));
+    follows_table.push_back(is_table);
+  }
+}
+
+struct RepartitionEdge {
+  std::int32_t writer = 0;
+  std::int32_t reader = 0;
+};
+
+bool is_in_cycle(const std::map<std::size_t, RepartitionEdge>& edges, RepartitionEdge edge) {
+  std::set<std::int32_t> reached{edge.reader};
+  for (std::size_t before = 0; std::exchange(before, reached.size()) < reached.size();)
+    for (const auto& [topic, other] : edges)
+      if (reached.contains(other.writer)) reached.insert(other.reader);
+  return reached.contains(edge.writer);
+}
+
+// A reader keeps its positions in the topic in a changelog, so it needs a store. In a cycle it would wait for itself.
+void choose_ordered_topics(Plan& plan) {
+  std::map<std::size_t, RepartitionEdge> edges;
+  for (const NodeSpec& node : plan.graph.nodes)
+    if (node.topic && plan.graph.topics[*node.topic].is_internal)
+      (node.parents.empty() ? edges[*node.topic].reader : edges[*node.topic].writer) = node.subtopology;
+  for (bool has_changed = true; std::exchange(has_changed, false);) {
+    for (const auto& [index, edge] : edges) {
+      TopicSpec& topic = plan.graph.topics[index];
+      const Subtopology& reader = plan.subtopologies.at(edge.reader);
+      if (topic.ordered_writer || !topic.may_be_ordered || !reader.needs_time_order || reader.stores.empty() ||
+          is_in_cycle(edges, edge))
+        continue;
+      topic.ordered_writer = edge.writer;
+      Subtopology& writer = plan.subtopologies.at(edge.writer);
+      writer.ordered_outputs.push_back(index);
+      writer.needs_time_order = has_changed = true;
+    }
+  }
+}
+
 }  // namespace
 
 Result<Plan> Plan::create(const GraphBody& graph) {
@@ -79,6 +136,8 @@ Result<Plan> Plan::create(const GraphBody& graph) {
       plan.graph.stores[store].subtopology = node.subtopology;
     }
   }
+  describe_paths(plan);
+  choose_ordered_topics(plan);
   return plan;
 }
 

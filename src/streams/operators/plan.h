@@ -34,7 +34,9 @@ struct NodeSpec {
   std::optional<std::size_t> topic;  // of a source (no parents) or a sink
   bool is_copartitioned = false;     // its parents and lookups need equal partition counts
   bool sends_old_values = false;
-  bool emits_at_once = false;  // a table join must not look up a row whose update it has yet to receive
+  bool emits_at_once = false;     // a table join must not look up a row whose update it has yet to receive
+  bool needs_time_order = false;  // its results depend on the order of records with different keys or sources
+  bool closes_windows = false;    // it holds results back until a window closes
   std::string name;
   std::int32_t subtopology = 0;
 };
@@ -43,6 +45,9 @@ struct TopicSpec {
   std::string name;
   bool is_internal = false;
   std::optional<std::int32_t> partitions;
+  bool may_be_ordered = false;
+  // Of an ordered topic, whose readers restore the order of event time: the subtopology that writes it.
+  std::optional<std::int32_t> ordered_writer;
 };
 
 struct GraphBody {
@@ -80,6 +85,11 @@ auto node_factory(Arguments... arguments) {
 struct Subtopology {
   std::vector<std::size_t> inputs;  // topics
   std::vector<std::size_t> stores;
+  std::vector<std::size_t> stateful_inputs;  // those whose records can change a store
+  std::vector<std::size_t> ordered_outputs;
+  bool has_stream_sink = false;  // a sink, other than a repartition topic, that no table precedes
+  bool needs_time_order = false;
+  bool closes_windows = false;
 };
 
 struct Plan {

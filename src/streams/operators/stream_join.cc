@@ -32,6 +32,7 @@ class StreamJoinNode final : public Node {
     const NullableBytes key = own.keys.encode_key(own.format, event);
     if (event.value == nullptr || (!key && !own.is_outer)) return task_.drop();
     if (!key) return emit(event, own, nullptr);
+    if (!is_open(time, own)) ++task_.counters().late;
     if (unmatched_ != nullptr && time == now && !is_open(next_check_, own)) emit_unmatched(event);
 
     bool is_matched = false;
@@ -53,6 +54,32 @@ class StreamJoinNode final : public Node {
     unmatched_->put(unmatched_key(time, own, *key), {0, slot.detail}, value, time);
     next_check_ = std::min(next_check_, time);
     first_unmatched_ = std::min(first_unmatched_, time);
+  }
+
+  std::optional<std::int64_t> close_windows(std::int64_t limit) override {
+    if (unmatched_ == nullptr) return std::nullopt;
+    std::int64_t last = -1;
+    std::int64_t next = max_time;
+    std::array<bool, 2> has_open{false, !right_.is_outer};
+    for (Cursor cursor{.from = unmatched_key(first_unmatched_, right_, "")}; !cursor.is_done;) {
+      for (const StoredEntry& entry : unmatched_->next_page(cursor)) {
+        if (entry.key.size() <= side_offset) continue;
+        const bool is_left = entry.key[side_offset] != '\0';
+        const std::int64_t closing = entry.timestamp + (is_left ? left_ : right_).reach + grace_ + 1;
+        if (closing <= limit) {
+          last = std::max(last, closing);
+        } else {
+          next = std::min(next, closing);
+          has_open[is_left ? 0 : 1] = true;
+        }
+      }
+      if (has_open[0] && has_open[1]) break;
+    }
+    if (last >= 0) {
+      left_.store.advance_stream_time(last);
+      emit_unmatched({});
+    }
+    return next == max_time ? std::nullopt : std::optional(next);
   }
 
  private:
@@ -132,7 +159,9 @@ NodeId Graph::join_streams(NodeId left, NodeId right, JoinKind kind, JoinWindows
   NodeSpec node{.kind = "join",
                 .parents = {left, right},
                 .create = node_factory<StreamJoinNode>(kind, windows, std::move(joiner)),
-                .is_copartitioned = true};
+                .is_copartitioned = true,
+                .needs_time_order = true,
+                .closes_windows = kind != JoinKind::inner && !windows.is_eager};
   const std::int64_t retention = std::max<std::int64_t>((windows.before + windows.after + windows.grace).count(), 1);
   for (StoreSpec* store : {&left_store, &right_store})
     node.stores.push_back(body_->add_store({.name = std::move(store->name),
@@ -141,7 +170,7 @@ NodeId Graph::join_streams(NodeId left, NodeId right, JoinKind kind, JoinWindows
                                             .retention = retention,
                                             .is_queryable = false},
                                            "join"));
-  if (kind != JoinKind::inner && !windows.is_eager)
+  if (node.closes_windows)
     node.stores.push_back(body_->add_store({.name = body_->stores[node.stores.front()].name + "-unmatched",
                                             .format = raw_format(),
                                             .has_slots = true,

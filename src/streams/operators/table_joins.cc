@@ -112,7 +112,8 @@ NodeId Graph::join_stream_table(NodeId stream, NodeId table, JoinKind kind, Join
                      .parents = {stream},
                      .create = node_factory<StreamTableJoinNode>(kind, std::move(joiner)),
                      .lookups = {table},
-                     .is_copartitioned = true});
+                     .is_copartitioned = true,
+                     .needs_time_order = true});
 }
 
 NodeId Graph::join_global(NodeId stream, NodeId global, JoinKind kind, Mapper key, Joiner joiner) {

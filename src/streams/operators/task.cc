@@ -54,13 +54,14 @@ std::int64_t Task::prepare(std::size_t input, const kafka::Received& record) {
 }
 
 void Task::process(std::size_t input) {
-  ++counters_.consumed;
+  current_input_ = input;
   for (const PreparedSource& source : sources_[input]) {
     if (source.event == nullptr || error_) continue;
     stream_time_ = std::max(stream_time_, source.event->timestamp);
     source.node->forward(*source.event);
   }
   if (!punctuations_.empty()) punctuate(Clock::stream_time, stream_time_);
+  if (!error_) ++counters_.consumed;
 }
 
 void Task::schedule(Milliseconds interval, Clock clock, std::function<void(std::int64_t)> function) {
@@ -93,6 +94,14 @@ void Task::flush() {
     if (entry && !error_) entry->flush();
 }
 
+std::optional<std::int64_t> Task::close_windows(std::int64_t limit) {
+  std::optional<std::int64_t> next;
+  for (const auto& entry : nodes_)
+    if (const auto own = entry && !error_ ? entry->close_windows(limit) : std::nullopt)
+      next = std::min(next.value_or(*own), *own);
+  return next;
+}
+
 Result<bool> Task::read(std::size_t store, std::string_view key, std::string& value) {
   const Cell* cell = stores_[store]->find(key, {});
   if (error_) return std::unexpected(*error_);
@@ -108,6 +117,10 @@ void Task::report(RecordError::Stage stage, std::size_t topic, const kafka::Rece
   ++counters_.errors;
   const RecordError details{stage, plan_.graph.topics[topic].name, record, std::move(error)};
   if (options_.on_error && options_.on_error(details) == ErrorAction::skip) return;
+  if (!error_)
+    has_failed_cleanly_ = record != nullptr &&
+                          (stage <= RecordError::Stage::timestamp ||
+                           std::ranges::count(subtopology_.stateful_inputs, subtopology_.inputs[current_input_]) == 0);
   constexpr std::array actions{"decode a key of",  "decode a value of",  "extract a timestamp from",
                                "encode a key for", "encode a value for", "write to"};
   const std::string place =

@@ -50,6 +50,9 @@ class Node : public Output {
   virtual const Event* read(const kafka::Received&) { return nullptr; }
   // Emits the updates that the cache has held back.
   virtual void flush() {}
+  // Closes the windows that the stream time `limit` would close, and advances time no further than they need. Returns
+  // a later limit at which to call it again, if results are still held back.
+  virtual std::optional<std::int64_t> close_windows(std::int64_t) { return std::nullopt; }
   // Called once all nodes are connected.
   virtual void start() {}
 
@@ -108,6 +111,8 @@ class Task {
   bool punctuate(Clock clock, std::int64_t now);
   std::optional<std::int64_t> next_punctuation(Clock clock) const;
   void flush();
+  // See Node::close_windows().
+  std::optional<std::int64_t> close_windows(std::int64_t limit);
   // Copies a value of a key-value store.
   Result<bool> read(std::size_t store, std::string_view key, std::string& value);
 
@@ -118,6 +123,9 @@ class Task {
   Store& store(std::size_t index) { return *stores_[index]; }
   Node& node(NodeId id) { return *nodes_[std::to_underlying(id)]; }
   std::optional<Error>& error() { return error_; }
+  // Whether an input record caused the error before it could change a store, so that those before it can be committed.
+  bool has_failed_cleanly() const { return has_failed_cleanly_; }
+  std::int64_t stream_time() const { return stream_time_; }
   TaskCounters& counters() { return counters_; }
   void drop() { ++counters_.dropped; }
   void fail(std::string text);
@@ -150,7 +158,9 @@ class Task {
   std::list<Punctuation> punctuations_;               // a punctuator may schedule another
   std::int64_t stream_time_ = -1;
   TaskCounters counters_;
+  std::size_t current_input_ = 0;
   bool wants_commit_ = false;
+  bool has_failed_cleanly_ = false;
 };
 
 inline Event with_value(Event event, const void* value, const void* old_value = nullptr) {

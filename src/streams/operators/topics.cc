@@ -117,7 +117,8 @@ NodeId Graph::sink(NodeId stream, std::string topic, Format format) {
 }
 
 NodeId Graph::repartition(NodeId stream, std::string name, Format format, std::optional<std::int32_t> partitions) {
-  return add_round_trip(*body_, stream, {.name = std::move(name), .partitions = partitions}, std::move(format));
+  return add_round_trip(*body_, stream, {.name = std::move(name), .partitions = partitions, .may_be_ordered = true},
+                        std::move(format));
 }
 
 }  // namespace highwater::streams

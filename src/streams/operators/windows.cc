@@ -14,7 +14,9 @@ class WindowNode : public AggregateNode {
       : AggregateNode(task, spec, std::move(aggregator)),
         windows_(windows),
         size_(windows.size.count()),
-        open_windows_(windows.is_final ? &task.store(spec.stores.back()) : nullptr) {
+        open_windows_(windows.is_final ? &task.store(spec.stores.back()) : nullptr),
+        // Only hopping windows exclude their end.
+        lifetime_(size_ + windows.grace.count() + (windows.kind == Windows::Kind::hopping ? 0 : 1)) {
     if (windows.is_final) emission_ = Emission::at_close;
   }
 
@@ -22,23 +24,44 @@ class WindowNode : public AggregateNode {
     const NullableBytes key = keys_.encode(event.key);
     if (!key || event.timestamp < 0 || event.timestamp > max_timestamp) return task_.drop();
     if (event.value == nullptr) return task_.drop();
-    // Only hopping windows exclude their end.
-    first_open_ = store_.advance_stream_time(event.timestamp) - windows_.grace.count() - size_ +
-                  (windows_.kind == Windows::Kind::hopping ? 1 : 0);
+    advance(event.timestamp);
     update(*key, event);
+    if (std::exchange(is_late_, false)) ++task_.counters().late;
     if (open_windows_ != nullptr && first_open_ > first_unemitted_) emit_closed(event);
+  }
+
+  std::optional<std::int64_t> close_windows(std::int64_t limit) final {
+    if (open_windows_ == nullptr) return std::nullopt;
+    std::optional<std::int64_t> last;
+    std::optional<std::int64_t> next;
+    for (Cursor cursor{.from = index_key("", {first_unemitted_, min_time})}; !cursor.is_done && !next;) {
+      for (const StoredEntry& entry : open_windows_->next_page(cursor)) {
+        if (entry.key.size() < slot_bytes || next) continue;
+        const std::int64_t closing = indexed_slot(entry).time + lifetime_;
+        (closing <= limit ? last : next) = closing;
+      }
+    }
+    if (last) {
+      advance(*last);
+      emit_closed({});
+    }
+    return next;
   }
 
  protected:
   virtual void update(std::string_view key, const Event& event) = 0;
 
+  void drop_late() {
+    is_late_ = true;
+    task_.drop();
+  }
   Cell& open(std::string_view key, Slot slot) {
     Cell& cell = store_.modify(key, slot);
     if (open_windows_ != nullptr && !cell.exists) open_windows_->put(index_key(key, slot), {}, "", 0);
     return cell;
   }
   void add_to_window(std::string_view key, Slot slot, Event event) {
-    if (slot.time < first_open_) return task_.drop();
+    if (slot.time < first_open_) return drop_late();
     event.window = window_of(format_, slot);
     Cell& cell = open(key, slot);
     add(cell, event);
@@ -58,6 +81,10 @@ class WindowNode : public AggregateNode {
   std::int64_t first_open_ = 0;  // a slot time
 
  private:
+  void advance(std::int64_t time) { first_open_ = store_.advance_stream_time(time) - lifetime_ + 1; }
+  static Slot indexed_slot(const StoredEntry& entry) {
+    return trailing_slot(std::string_view(entry.key).substr(0, slot_bytes));
+  }
   const std::string& index_key(std::string_view key, Slot slot) {
     buffer_.clear();
     append_slot(buffer_, slot);
@@ -72,7 +99,7 @@ class WindowNode : public AggregateNode {
         open_windows_->put(entry.key, {}, std::nullopt, 0);
         if (entry.key.size() < slot_bytes) continue;
         const std::string_view key = std::string_view(entry.key).substr(slot_bytes);
-        Cell* cell = store_.find(key, trailing_slot(std::string_view(entry.key).substr(0, slot_bytes)));
+        Cell* cell = store_.find(key, indexed_slot(entry));
         if (cell == nullptr) continue;
         event.key = keys_.decode(key);
         event.window = window_of(format_, cell->slot);
@@ -83,7 +110,9 @@ class WindowNode : public AggregateNode {
   }
 
   Store* open_windows_;
+  std::int64_t lifetime_;  // from a window's slot time to the stream time that closes it
   std::int64_t first_unemitted_ = 0;
+  bool is_late_ = false;  // the current record has missed a window
   std::string buffer_;
 };
 
@@ -113,7 +142,7 @@ class SessionNode final : public WindowNode {
       neighbours_.push_back(session);
       merged = {std::max(merged.time, session.time), std::min(merged.detail, session.detail)};
     });
-    if (merged.time < first_open_) return task_.drop();
+    if (merged.time < first_open_) return drop_late();
     if (neighbours_.empty()) return add_to_window(key, own, event);
     const auto destroy = [this](void* object) { format_.value->destroy(object); };
     std::unique_ptr<void, decltype(destroy)> total(format_.value->create(), destroy);
@@ -147,7 +176,7 @@ class SlidingNode final : public WindowNode {
 
   void update(std::string_view key, const Event& event) override {
     const std::int64_t time = event.timestamp;
-    if (time < first_open_) return task_.drop();
+    if (time < first_open_) return drop_late();
     known_.clear();
     store_.scan_slots(key, time - 2 * size_, time + 1, [this](Slot slot, std::int64_t newest, std::string_view) {
       known_.push_back({slot.time, newest});
@@ -252,7 +281,9 @@ NodeId Graph::aggregate_windows(NodeId stream, Windows windows, Aggregator aggre
                 .parents = {stream},
                 .stores = {results},
                 .table = TableKind::stored,
-                .is_copartitioned = true};
+                .is_copartitioned = true,
+                .needs_time_order = true,
+                .closes_windows = windows.is_final};
   if (windows.is_final)
     node.stores.push_back(body_->add_store(
         {.name = body_->stores[results].name + "-open", .format = raw_format(), .is_queryable = false}, ""));

@@ -9,9 +9,10 @@ kafka::Assignor GroupLink::assignor() {
           .assign = [this](const auto& members, const auto& counts) { return assign(members, counts); },
           .user_data = [this](const auto&) { return subscription(); },
           .on_assignment =
-              [this](const kafka::Assignor::Assignment& assignment, std::int32_t) {
+              [this](const kafka::Assignor::Assignment& assignment, std::int32_t generation) {
                 const std::lock_guard lock(mutex_);
                 pending_ = assignment;
+                pending_generation_ = generation;
                 wake_();
               }};
 }
@@ -67,6 +68,7 @@ std::optional<Result<GroupLink::Tasks>> GroupLink::take(const kafka::Partitions&
   if (!pending_ || pending_->partitions != owned) return std::nullopt;
   Result<Tasks> tasks = accept(*pending_);
   pending_.reset();
+  generation_ = pending_generation_;
   return tasks;
 }
 

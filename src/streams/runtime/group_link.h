@@ -23,6 +23,8 @@ class GroupLink {
   kafka::Assignor assignor();
   // A new assignment, once the consumer has exactly its partitions.
   std::optional<Result<Tasks>> take(const kafka::Partitions& owned);
+  // Of the assignment that was taken last.
+  std::int32_t generation() const { return generation_; }
 
  private:
   std::string subscription();
@@ -36,6 +38,8 @@ class GroupLink {
   std::mutex mutex_;
   Tasks tasks_;
   std::optional<kafka::Assignor::Assignment> pending_;
+  std::int32_t pending_generation_ = -1;
+  std::int32_t generation_ = -1;
 };
 
 }  // namespace highwater::streams

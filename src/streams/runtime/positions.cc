@@ -67,6 +67,10 @@ Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_off
 
 }  // namespace
 
+std::string cursor_topic(const kafka::Partition& partition) {
+  return fmt::format("{}/{}", partition.topic, partition.index);
+}
+
 std::string encode_positions(const Positions& positions) {
   std::string bytes;
   for (const auto& [partition, position] : positions) {

@@ -14,6 +14,8 @@ namespace highwater::streams {
 
 using Positions = std::map<kafka::Partition, kafka::Position>;
 
+// In a changelog, the cursors of an ordered topic's partition are stored as the positions of a topic with this name.
+std::string cursor_topic(const kafka::Partition& partition);
 std::string encode_positions(const Positions& positions);
 std::optional<Positions> decode_positions(std::string_view bytes);
 

@@ -1,50 +1,91 @@
 #include "streams/runtime/record_queue.h"
 
-namespace highwater::streams {
+#include <algorithm>
+#include <cstring>
 
-void RecordQueue::push(std::span<const kafka::Received> records) {
-  if (records.empty()) return;
-  std::size_t size = 0;
-  for (const kafka::Received& record : records)
-    size += 40 + record.key.value_or("").size() + record.value.value_or("").size();
-  std::string& chunk = chunks_.emplace_back();
-  chunk.reserve(size);
-  for (const kafka::Received& record : records) {
-    append_int64(chunk, record.offset);
-    append_int64(chunk, record.timestamp);
-    append_field(chunk, record.key);
-    append_field(chunk, record.value);
-    append_int64(chunk, std::ssize(record.headers));
-    for (const Header& header : record.headers) {
-      append_field(chunk, header.key);
-      append_field(chunk, header.value);
-    }
+namespace highwater::streams {
+namespace {
+
+constexpr std::size_t min_chunk_bytes = 512;
+constexpr std::size_t max_chunk_bytes = 32 << 10;
+
+// Precedes the key, the value and the headers, which are fields. A size is -1 for null.
+struct QueueEntry {
+  std::int64_t offset;
+  std::int64_t timestamp;
+  std::int64_t time;
+  std::int32_t key_size;
+  std::int32_t value_size;
+  std::uint32_t header_count;
+  std::uint32_t header_bytes;
+};
+
+std::int32_t size_or_null(NullableBytes bytes) { return bytes ? static_cast<std::int32_t>(bytes->size()) : -1; }
+
+NullableBytes take_bytes(const char*& next, std::int32_t size) {
+  if (size < 0) return std::nullopt;
+  return std::string_view(std::exchange(next, next + size), static_cast<std::size_t>(size));
+}
+
+}  // namespace
+
+void RecordQueue::push(const kafka::Received& record, std::int64_t time) {
+  std::size_t header_bytes = 0;
+  for (const Header& header : record.headers) header_bytes += 16 + header.key.size() + header.value.value_or("").size();
+  const std::string_view key = record.key.value_or("");
+  const std::string_view value = record.value.value_or("");
+  const std::size_t size = sizeof(QueueEntry) + key.size() + value.size() + header_bytes;
+  if (chunks_.empty() || chunks_.back().capacity() - chunks_.back().size() < size)
+    chunks_.emplace_back().reserve(std::max(size, std::clamp(bytes_, min_chunk_bytes, max_chunk_bytes)));
+  std::string& chunk = chunks_.back();
+  const QueueEntry entry{record.offset,
+                         record.timestamp,
+                         time,
+                         size_or_null(record.key),
+                         size_or_null(record.value),
+                         static_cast<std::uint32_t>(record.headers.size()),
+                         static_cast<std::uint32_t>(header_bytes)};
+  const std::size_t begin = chunk.size();
+  chunk.resize_and_overwrite(begin + size - header_bytes, [&](char* data, std::size_t) {
+    std::memcpy(data + begin, &entry, sizeof entry);
+    std::ranges::copy(value, std::ranges::copy(key, data + begin + sizeof entry).out);
+    return begin + size - header_bytes;
+  });
+  for (const Header& header : record.headers) {
+    append_field(chunk, header.key);
+    append_field(chunk, header.value);
   }
-  bytes_ += chunk.size();
-  if (chunks_.size() > 1) return;
-  front_.topic = topic_ = records.front().topic;
-  front_.partition = records.front().partition;
-  reader_ = FieldReader(chunk);
+  if (std::exchange(bytes_, bytes_ + size) > 0) return;
+  if (topic_.empty()) topic_ = record.topic;
+  front_.topic = topic_;
+  front_.partition = record.partition;
   read_front();
 }
 
 void RecordQueue::pop() {
-  if (reader_.is_complete()) {
-    bytes_ -= chunks_.front().size();
+  bytes_ -= front_bytes_;
+  front_begin_ += front_bytes_;
+  if (front_begin_ == chunks_.front().size()) {
     chunks_.pop_front();
-    if (chunks_.empty()) return;
-    reader_ = FieldReader(chunks_.front());
+    front_begin_ = 0;
   }
-  read_front();
+  if (!empty()) read_front();
 }
 
 void RecordQueue::read_front() {
-  front_.offset = reader_.number();
-  front_.timestamp = reader_.number();
-  front_.key = reader_.field();
-  front_.value = reader_.field();
-  headers_.resize(static_cast<std::size_t>(reader_.number()));
-  for (Header& header : headers_) header = {reader_.field().value_or(""), reader_.field()};
+  const char* const begin = chunks_.front().data() + front_begin_;
+  QueueEntry entry{};
+  std::memcpy(&entry, begin, sizeof entry);
+  const char* next = begin + sizeof entry;
+  front_.offset = entry.offset;
+  front_.timestamp = entry.timestamp;
+  front_time_ = entry.time;
+  front_.key = take_bytes(next, entry.key_size);
+  front_.value = take_bytes(next, entry.value_size);
+  front_bytes_ = static_cast<std::size_t>(next - begin) + entry.header_bytes;
+  headers_.resize(entry.header_count);
+  FieldReader reader({next, entry.header_bytes});
+  for (Header& header : headers_) header = {reader.field().value_or(""), reader.field()};
   front_.headers = headers_;
 }
 

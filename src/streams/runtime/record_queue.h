@@ -1,9 +1,9 @@
-// Records of one partition that wait for a task's other inputs. They are copied, since a single one would otherwise
-// keep a whole fetch response in memory.
+// Records of one partition that wait for their turn. They are copied, since a single one would otherwise keep a whole
+// fetch response in memory.
 #pragma once
 
-#include <deque>
-#include <span>
+#include <cstdint>
+#include <list>
 #include <string>
 #include <vector>
 
@@ -13,19 +13,23 @@ namespace highwater::streams {
 
 class RecordQueue {
  public:
-  void push(std::span<const kafka::Received> records);
-  bool empty() const { return chunks_.empty(); }
+  // `time` is kept for the caller.
+  void push(const kafka::Received& record, std::int64_t time = 0);
+  bool empty() const { return bytes_ == 0; }
   // Valid until pop().
   const kafka::Received& front() const { return front_; }
+  std::int64_t front_time() const { return front_time_; }
   void pop();
   std::size_t bytes() const { return bytes_; }
 
  private:
   void read_front();
 
-  std::deque<std::string> chunks_;
-  std::size_t bytes_ = 0;
-  FieldReader reader_{""};  // in the first chunk
+  std::list<std::string> chunks_;  // none grows beyond its capacity, so views stay valid
+  std::size_t bytes_ = 0;          // of the records that were not popped
+  std::size_t front_begin_ = 0;    // in the first chunk
+  std::size_t front_bytes_ = 0;
+  std::int64_t front_time_ = 0;
   std::string topic_;
   kafka::Received front_;
   std::vector<Header> headers_;

@@ -130,6 +130,7 @@ Result<Settings> Settings::read(const Config& config) {
   if (settings.is_exactly_once) settings.commit_interval_ms = 100;
   for (const auto& [key, value] : values)
     if (const Result<void> read = read_setting(settings, key, value); !read) return std::unexpected(read.error());
+  if (settings.max_idle_ms < 0) settings.order_timeout_ms = 0;
   if (!is_valid_name(settings.application_id))
     return failure(Error::Kind::config, "Set application.id to a name of ASCII letters, digits, '.', '_' or '-'");
   const std::string root = text_setting(values, "state.dir", "highwater-state");

@@ -1,15 +1,33 @@
 #include "streams/runtime/task_inputs.h"
 
-namespace highwater::streams {
+#include <algorithm>
 
-void TaskInputs::add(Task& task, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice) {
+namespace highwater::streams {
+namespace {
+
+// With fewer unprocessed records a task keeps up, and its readers do not wait for it.
+constexpr std::int64_t min_backlog = 1'000;
+
+bool prepare_front(Task& task, TaskInput& input) {
+  if (input.front_timestamp) return true;
+  const kafka::Received* record = input.front();
+  if (record != nullptr) input.front_timestamp = task.prepare(input.index, *record);
+  return record != nullptr;
+}
+
+}  // namespace
+
+void TaskInputs::add(Task& task, TaskInput& input, std::span<const kafka::Received> records, std::size_t limit,
+                     std::int64_t now, TimeSlice slice) {
   input.fetched = records.back().offset + 1;
-  if (partitions.size() > 1 || !input.queue.empty()) return input.queue.push(records);
-  for (std::size_t i = 0; i < records.size() && !task.error(); ++i) {
-    task.prepare(input.index, records[i]);
+  if (input.merge) return input.merge->add(records, limit, now);
+  for (bool is_direct = !buffers_all && partitions.size() == 1 && input.queue.empty();
+       is_direct && !records.empty() && !task.error(); is_direct = !slice.is_over()) {
+    task.prepare(input.index, records.front());
     task.process(input.index);
-    if (slice.is_over()) return input.queue.push(records.subspan(i + 1));
+    if (!task.error()) records = records.subspan(1);
   }
+  for (const kafka::Received& record : records) input.queue.push(record);
 }
 
 std::optional<TaskInputs::Outcome> TaskInputs::must_wait(const TaskInput& next, std::int64_t now,
@@ -17,7 +35,11 @@ std::optional<TaskInputs::Outcome> TaskInputs::must_wait(const TaskInput& next, 
   if (max_idle_ms < 0) return std::nullopt;
   bool has_empty = false;
   for (const TaskInput& input : partitions) {
-    if (!input.queue.empty()) continue;
+    if (input.front_timestamp) continue;
+    if (const auto awaited = input.merge ? input.merge->awaited_time() : std::nullopt) {
+      if (awaited <= next.front_timestamp) return Outcome::waiting;
+      continue;
+    }
     if (input.fetched < input.end) return Outcome::waiting;
     has_empty = true;
   }
@@ -28,30 +50,62 @@ std::optional<TaskInputs::Outcome> TaskInputs::must_wait(const TaskInput& next, 
   if (!idle_since_) idle_since_ = now;
   if (now - *idle_since_ < max_idle_ms) return Outcome::waiting;
   // This record is newer than the end offsets, so the empty partitions may have newer ones too.
-  if (next.queue.front().offset >= next.end) return Outcome::needs_end_offsets;
+  if (next.front()->offset >= next.end) return Outcome::needs_end_offsets;
   return std::nullopt;
 }
 
-TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice slice) {
-  constexpr int batch_records = 2'000;
-  for (int count = 0; count < batch_records && !task.error(); ++count) {
+TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice& slice,
+                                        int max_records) {
+  for (int count = 0; count < max_records && !task.error(); ++count) {
     TaskInput* next = nullptr;
-    for (TaskInput& input : partitions) {
-      if (input.queue.empty()) continue;
-      if (!input.front_timestamp) input.front_timestamp = task.prepare(input.index, input.queue.front());
-      if (next == nullptr || input.front_timestamp < next->front_timestamp) next = &input;
-    }
+    for (TaskInput& input : partitions)
+      if (prepare_front(task, input) && (next == nullptr || input.front_timestamp < next->front_timestamp))
+        next = &input;
     if (next == nullptr) {
       idle_since_.reset();
       return Outcome::waiting;
     }
-    if (const std::optional<Outcome> outcome = must_wait(*next, now, max_idle_ms)) return *outcome;
+    if (partitions.size() > 1)
+      if (const std::optional<Outcome> outcome = must_wait(*next, now, max_idle_ms)) return *outcome;
     task.process(next->index);
+    if (task.error()) break;
     next->front_timestamp.reset();
-    next->queue.pop();
+    next->merge ? next->merge->pop() : next->queue.pop();
     if (slice.is_over()) break;
   }
   return Outcome::has_more;
+}
+
+std::int64_t TaskInputs::next_time(Task& task) {
+  std::int64_t time = max_time;
+  for (TaskInput& input : partitions) {
+    if (prepare_front(task, input)) {
+      time = std::min(time, input.front_timestamp.value_or(-1));
+    } else if (const auto awaited = input.merge ? input.merge->awaited_time() : std::nullopt) {
+      time = std::min(time, *awaited);
+    } else if (input.has_unfetched()) {
+      time = -1;
+    }
+  }
+  return std::max(time, task.stream_time());
+}
+
+bool TaskInputs::awaits_fetch() const {
+  return std::ranges::any_of(partitions,
+                             [](const TaskInput& input) { return input.front() == nullptr && input.has_unfetched(); });
+}
+
+WatermarkSchedule::Progress TaskInputs::progress(Task& task) {
+  const std::int64_t time = next_time(task);
+  WatermarkSchedule::Progress progress{.time = time == max_time ? task.stream_time() : time};
+  for (const TaskInput& input : partitions) {
+    const std::int64_t position = input.position();
+    progress.offsets += position + input.fetched;
+    progress.has_backlog = progress.has_backlog || (input.merge && input.merge->has_writer_behind()) ||
+                           std::max(input.end, input.fetched + input.lag) - position >= min_backlog;
+  }
+  progress.has_input = progress.has_backlog || time != max_time;
+  return progress;
 }
 
 }  // namespace highwater::streams

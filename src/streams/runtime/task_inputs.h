@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <span>
 
 #include "streams/operators/task.h"
 #include "streams/runtime/record_queue.h"
+#include "streams/runtime/repartition_merge.h"
 #include "streams/runtime/time_slice.h"
 
 namespace highwater::streams {
@@ -22,11 +24,26 @@ struct TaskInput {
   std::int64_t fetched = -1;  // the consumer's position
   std::int64_t committed = -1;
   std::int64_t end = -1;  // as last listed; what a fetch reports says nothing about the other inputs
+  std::int64_t lag = 0;   // of `fetched`, as the last fetch reported it
   bool is_paused = false;
   RecordQueue queue;
+  std::unique_ptr<RepartitionMerge> merge;      // replaces the queue for an ordered topic
   std::optional<std::int64_t> front_timestamp;  // set once the task has prepared the first record
 
-  std::int64_t position() const { return queue.empty() ? fetched : queue.front().offset; }
+  const kafka::Received* front() const {
+    if (merge) return merge->front();
+    return queue.empty() ? nullptr : &queue.front();
+  }
+  std::int64_t position() const {
+    if (merge) return merge->position();
+    return queue.empty() ? fetched : queue.front().offset;
+  }
+  std::size_t bytes() const { return merge ? merge->bytes() : queue.bytes(); }
+  bool has_unfetched() const { return fetched < end || lag > 0; }
+  void set_fetched(std::int64_t offset) {
+    fetched = offset;
+    if (merge) merge->advance(offset);
+  }
 };
 
 class TaskInputs {
@@ -34,15 +51,23 @@ class TaskInputs {
   enum class Outcome : std::uint8_t { waiting, needs_end_offsets, has_more };
 
   std::list<TaskInput> partitions;
+  bool buffers_all = false;  // add() must not process
+  bool is_overdue = false;   // its records do not come, and the other tasks no longer wait for them
 
-  // A task with one input processes what it can within the slice. Other records are buffered.
-  void add(Task& task, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice);
-  // Processes a limited number of buffered records.
-  Outcome process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice slice);
+  // A task with one input processes what it can within the slice. Other records are buffered, or merged up to `limit`.
+  void add(Task& task, TaskInput& input, std::span<const kafka::Received> records, std::size_t limit, std::int64_t now,
+           TimeSlice slice);
+  // Processes buffered records. One that fails the task stays buffered.
+  Outcome process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice& slice, int max_records);
   // When the wait of max.task.idle.ms for an input without records ends.
   std::optional<std::int64_t> idle_until(std::int64_t max_idle_ms) const {
     return idle_since_ ? std::optional(*idle_since_ + max_idle_ms) : std::nullopt;
   }
+
+  // The lowest stream time that the task can have after its next record, or max_time if no record is known to come.
+  std::int64_t next_time(Task& task);
+  bool awaits_fetch() const;
+  WatermarkSchedule::Progress progress(Task& task);
 
  private:
   std::optional<Outcome> must_wait(const TaskInput& next, std::int64_t now, std::int64_t max_idle_ms);

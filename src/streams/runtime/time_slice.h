@@ -19,8 +19,10 @@ class TimeSlice {
     const std::int64_t now = now_ms_();
     until_reading_ = stride_ = now == last_ ? std::min(2 * stride_, max_stride) : 1;
     last_ = now;
-    return now >= end_;
+    return has_ended();
   }
+  // As of the last reading.
+  bool has_ended() const { return last_ >= end_; }
 
  private:
   static constexpr int max_stride = 32;

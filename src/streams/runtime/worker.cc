@@ -13,6 +13,7 @@ constexpr std::int64_t min_slice_ms = 5;
 constexpr std::int64_t min_listing_interval_ms = 10;
 constexpr std::int64_t paused_listing_interval_ms = 1'000;
 constexpr std::int64_t topic_check_interval_ms = 10'000;  // while records come
+constexpr int batch_records = 2'000;
 constexpr std::size_t queued_bytes_per_worker = 32 << 20;
 
 }  // namespace
@@ -23,11 +24,13 @@ Result<Milliseconds> Worker::step() {
   do {
     delay_ = kafka::Task::until_woken;
     for (const auto part : {&Worker::update_pauses, &Worker::poll, &Worker::apply_assignment, &Worker::restore,
-                            &Worker::process, &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
+                            &Worker::process, &Worker::serve_merges, &Worker::close_idle_windows,
+                            &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();
   publish();
+  if (!ok() && writer_) return std::unexpected(writer_->reconsider(result_.error()));
   HW_TRY(result_);
   update_health();
   return delay_;
@@ -43,18 +46,29 @@ Result<void> Worker::finish() {
 void Worker::update_pauses() {
   if (is_paused_ != instance_.is_paused) {
     is_paused_ = !is_paused_;
+    for (auto& [id, owned] : tasks_)
+      if (is_paused_) send_watermark(owned, monotonic_ms());
+    restart_timeouts();
     commit();
+    // No task may seem to have caught up.
+    if (!is_paused_ && std::ranges::any_of(tasks_, [](const auto& entry) { return entry.second.inputs.buffers_all; }))
+      refresh_ends();
     run_again_in(0);
   }
-  const std::size_t limit =
-      std::clamp<std::size_t>(queued_bytes_per_worker / (active_inputs_.size() + 1), 256 << 10, 4 << 20);
+  const std::size_t limit = queue_limit();
   for (const auto& [partition, entry] : active_inputs_) {
     TaskInput& input = *entry.second;
-    const bool pauses = is_paused_ || input.queue.bytes() > (input.is_paused ? limit / 4 : limit);
+    // A merge that can release nothing must read on.
+    const bool pauses =
+        is_paused_ || (input.bytes() > (input.is_paused ? limit / 4 : limit) && input.front() != nullptr);
     if (std::exchange(input.is_paused, pauses) == pauses) continue;
     ok(pauses ? consumer_->pause({partition}) : consumer_->resume({partition}));
     run_again_in(0);
   }
+}
+
+std::size_t Worker::queue_limit() const {
+  return std::clamp<std::size_t>(queued_bytes_per_worker / (active_inputs_.size() + 1), 256 << 10, 4 << 20);
 }
 
 TimeSlice Worker::time_slice() const {
@@ -76,8 +90,37 @@ void Worker::poll() {
   for_each_run(*records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
     const auto [task, input] = active_inputs_.at(partition);
     const std::lock_guard lock(task->shared->mutex);
-    task->inputs.add(*task->shared->task, *input, run, time_slice());
+    task->inputs.add(*task->shared->task, *input, run, 2 * queue_limit(), active_at_, time_slice());
   });
+}
+
+// Returns whether a task needs end offsets.
+bool Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
+  std::vector<OwnedTask*> active;
+  for (auto& [id, owned] : tasks_)
+    if (id.subtopology == subtopology && owned.shared->role == Role::active) active.push_back(&owned);
+  const bool aligns = active.size() > 1 && is_aligned(subtopology);
+  for (OwnedTask* owned : active) {
+    owned->inputs.buffers_all = aligns || owned->watermarks;
+    refresh_lags(*owned);
+    send_watermark(*owned, now);
+  }
+  if (is_paused_) return false;
+  bool needs_ends = aligns && process_aligned(subtopology, active, now);
+  for (OwnedTask* owned : active) {
+    if (!aligns) {
+      const std::lock_guard lock(owned->shared->mutex);
+      TimeSlice slice = time_slice();
+      const TaskInputs::Outcome outcome =
+          owned->inputs.process(*owned->shared->task, now, settings_.max_idle_ms, slice, batch_records);
+      if (outcome == TaskInputs::Outcome::has_more) run_again_in(0);
+      needs_ends |= outcome == TaskInputs::Outcome::needs_end_offsets;
+    }
+    if (const auto until = owned->inputs.idle_until(settings_.max_idle_ms); until && *until > now)
+      run_again_in(*until - now);
+    send_watermark(*owned, now);
+  }
+  return needs_ends;
 }
 
 void Worker::process() {
@@ -86,27 +129,33 @@ void Worker::process() {
   bool needs_ends = false;
   bool wants_commit = false;
   std::size_t cached_bytes = 0;
+  Result<void> record_failure;
+  for (const auto& [subtopology, part] : parts_) needs_ends |= process_subtopology(subtopology, now);
   for (auto& [id, owned] : tasks_) {
     const std::lock_guard lock(owned.shared->mutex);
     Task& task = *owned.shared->task;
     if (owned.shared->role == Role::active && !is_paused_) {
-      const TaskInputs::Outcome outcome = owned.inputs.process(task, now, settings_.max_idle_ms, time_slice());
-      if (outcome == TaskInputs::Outcome::has_more) run_again_in(0);
-      if (const auto until = owned.inputs.idle_until(settings_.max_idle_ms); until && *until > now)
-        run_again_in(*until - now);
-      needs_ends |= outcome == TaskInputs::Outcome::needs_end_offsets;
       has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock);
       if (const auto due = task.next_punctuation(Clock::wall_clock)) run_again_in(*due - wall_clock);
       wants_commit |= task.take_commit_request();
     }
-    if (task.counters().consumed > 0) has_uncommitted_work_ = has_uncommitted_input_ = true;
+    if (task.counters().consumed > 0) {
+      has_uncommitted_work_ = has_uncommitted_input_ = true;
+      note_activity(owned, now);
+    }
     if (owned.shared->has_open_storage()) checkpoint_timer_.arm(now);
     cached_bytes += owned.shared->cached_bytes();
     counters_ += std::exchange(task.counters(), {});
+    if (task.has_failed_cleanly() && !settings_.is_exactly_once) {
+      record_failure = owned.shared->check();
+      task.error().reset();
+    }
     ok(owned.shared->check());
   }
   memory_.update(cached_bytes);
-  if (!ok(writer_->check())) return;
+  // Otherwise each new start would write the results before that record again.
+  if (!record_failure) commit();
+  if (!ok(record_failure) || !ok(writer_->check())) return;
   if (wants_commit) commit();
   if (!needs_ends) return;
   const std::int64_t delay = std::max<std::int64_t>(ends_listed_at_ + min_listing_interval_ms - now, 0);
@@ -122,7 +171,7 @@ void Worker::refresh_positions() {
     const Result<std::int64_t> position = consumer_->position(partition);
     // A start that was left to auto.offset.reset is known, or fails, only in a later poll.
     if (!position && entry.second->fetched < 0) continue;
-    if (ok(position)) entry.second->fetched = *position;
+    if (ok(position)) entry.second->set_fetched(*position);
     has_uncommitted_work_ |= entry.second->position() != entry.second->committed;
   }
 }
@@ -146,7 +195,12 @@ void Worker::commit() {
     positions[partition] = {entry.second->topic_id, entry.second->position()};
     if (partition.topic != replaced_topic_) offsets[partition] = entry.second->position();
   }
-  if (ok() && has_uncommitted_work_ && ok(writer_->commit(tasks_in(Role::active), offsets, positions))) {
+  Positions logged = positions;
+  for (const auto& [partition, entry] : active_inputs_)
+    if (entry.second->merge)
+      for (const auto& [lane, offset] : entry.second->merge->cursors())
+        logged[{cursor_topic(partition), lane}].offset = offset;
+  if (ok() && has_uncommitted_work_ && ok(writer_->commit(tasks_in(Role::active), offsets, logged))) {
     for (const auto& [partition, entry] : active_inputs_) entry.second->committed = entry.second->position();
     instance_.history->note_commit(positions);
     has_uncommitted_work_ = false;

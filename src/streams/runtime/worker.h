@@ -18,8 +18,8 @@
 #include "streams/runtime/interval_timer.h"
 #include "streams/runtime/job_runner.h"
 #include "streams/runtime/restorer.h"
-#include "streams/runtime/task_inputs.h"
-#include "streams/runtime/writer.h"
+#include "streams/runtime/task_alignment.h"
+#include "streams/runtime/task_output.h"
 
 namespace highwater::streams {
 
@@ -34,8 +34,25 @@ class Worker final : public Job {
  private:
   using Role = TaskStatus::Role;
   struct OwnedTask {
+    std::unique_ptr<TaskOutput> output;
     std::shared_ptr<SharedTask> shared;
     TaskInputs inputs;
+    std::optional<WatermarkSchedule> watermarks;  // while it is active, if it writes an ordered topic
+    std::optional<std::int64_t> idle_at;          // when to close its windows, unless a record comes
+  };
+  // What the tasks of a subtopology share.
+  struct Part {
+    TaskAlignment alignment;
+    SinkSpread spread;
+  };
+  // Finds out whether the application has read everything that was written before `began_at`.
+  struct IdleCheck {
+    kafka::Admin admin;
+    std::int64_t began_at = 0;
+    std::int64_t wall_clock = 0;  // at that moment
+    std::int64_t due = 0;
+    std::size_t next_topic = 0;
+    kafka::Offsets ends = {};  // of the topics before it
   };
 
   // Keeps the first error, which ends the worker.
@@ -69,10 +86,24 @@ class Worker final : public Job {
   void warn_of_empty_stores(Task& task) const;
   Result<void> seek_to_starts(std::span<const InputFacts> inputs);
 
+  // worker_time.cc: the order of event time, and idle windows
+  void start_time_order(OwnedTask& owned);
+  void restart_timeouts();
+  bool is_aligned(std::int32_t subtopology);
+  bool process_aligned(std::int32_t subtopology, std::span<OwnedTask* const> tasks, std::int64_t now);
+  void refresh_lags(OwnedTask& owned);
+  void send_watermark(OwnedTask& owned, std::int64_t now);
+  void serve_merges();
+  void note_activity(OwnedTask& owned, std::int64_t now) const;
+  Result<bool> has_read_all(IdleCheck& check);
+  void close_idle_windows();
+
   // worker.cc: the processing loop
   void poll();
   void process();
+  bool process_subtopology(std::int32_t subtopology, std::int64_t now);
   TimeSlice time_slice() const;
+  std::size_t queue_limit() const;
   void update_pauses();
   void refresh_positions();
   void refresh_ends();
@@ -97,13 +128,16 @@ class Worker final : public Job {
   std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends with this poll
   kafka::Partitions owned_;
   std::optional<GroupLink::Tasks> assigned_;  // until all of them are open
+  std::map<std::int32_t, Part> parts_;
   std::map<TaskId, OwnedTask> tasks_;
   std::map<kafka::Partition, std::pair<OwnedTask*, TaskInput*>> active_inputs_;
   kafka::Offsets committed_at_start_;
   kafka::Offsets purged_;
   TaskCounters counters_;  // since publish()
   State state_ = State::rebalancing;
+  std::optional<IdleCheck> idle_check_;
   bool is_paused_ = false;
+  bool has_had_assignment_ = false;
   bool has_uncommitted_work_ = false;
   bool has_uncommitted_input_ = false;  // implies has_uncommitted_work_
   Milliseconds delay_{0};               // until the next round

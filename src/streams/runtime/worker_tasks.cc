@@ -83,9 +83,11 @@ void Worker::suspend() {
   active_inputs_.clear();
   owned_.clear();
   assigned_.reset();
+  idle_check_.reset();
   for (auto& [id, task] : tasks_) {
     task.shared->role = Role::standby;
     task.inputs.partitions.clear();
+    task.watermarks.reset();
   }
   state_ = State::rebalancing;
   publish();
@@ -101,8 +103,12 @@ bool Worker::open_assigned_tasks(const GroupLink::Tasks& assigned) {
   });
   for (const auto& [id, affinity] : assigned) {
     if (tasks_.contains(id) || !ok()) continue;
-    const Result<std::shared_ptr<SharedTask>> opened = instance_.open_task(id, topics_, *writer_);
-    if (ok(opened) && *opened) tasks_[id].shared = *opened;
+    auto output = std::make_unique<TaskOutput>(*writer_, topics_, parts_[id.subtopology].spread);
+    const Result<std::shared_ptr<SharedTask>> opened = instance_.open_task(id, topics_, *output);
+    if (!ok(opened) || !*opened) continue;
+    output->attach(*(*opened)->task);
+    tasks_[id].output = std::move(output);
+    tasks_[id].shared = *opened;
   }
   return ok() && tasks_.size() == assigned.size();
 }
@@ -112,6 +118,11 @@ void Worker::apply_assignment() {
     // A change of the sources rebalances the group. Looking them up first gives the more precise error.
     if (!ok(adopt_topics()) || !ok(*received)) return;
     assigned_ = **received;
+    // A static member returns without a rebalance, but needs new watermarks from all tasks.
+    const auto is_ordered = [](const TopicSpec& topic) { return topic.ordered_writer.has_value(); };
+    if (!std::exchange(has_had_assignment_, true) && settings_.consumer.contains("group.instance.id") &&
+        std::ranges::any_of(instance_.plan.graph.topics, is_ordered))
+      consumer_->request_rebalance();
   }
   if (!assigned_) return;
   const GroupLink::Tasks assigned = *assigned_;
@@ -180,6 +191,7 @@ void Worker::activate(OwnedTask& task) {
   }
   const std::lock_guard lock(task.shared->mutex);
   if (!ok(task.shared->check())) return;
+  start_time_order(task);
   operators.start();
   task.shared->role = Role::active;
   has_uncommitted_work_ = true;

@@ -1,6 +1,7 @@
 #include "streams/runtime/writer.h"
 
 #include "client/producer/partitioner.h"
+#include "client/producer/producer_settings.h"
 #include "foundation/base/try.h"
 #include "protocol/api/error_code.h"
 
@@ -8,13 +9,23 @@ namespace highwater::streams {
 namespace {
 
 constexpr std::string_view inputs_header = "inputs";
+constexpr std::int64_t limits_max_age_ms = 1'000;  // for refusing a record
+
+records::Codec codec_of(const Config& config) {
+  client::SettingReader reader({config.begin(), config.end()});
+  client::ProducerOptions options;
+  client::read_producer(reader, options);
+  return options.codec;
+}
 
 std::string encode_inputs(const Task& task, const TopicLayout& layout, const Positions& positions) {
   Positions own;
-  for (const std::size_t input : task.subtopology().inputs)
-    if (const auto found = positions.find({layout.topics[input].name, task.options().partition});
-        found != positions.end())
-      own.insert(*found);
+  for (const std::size_t input : task.subtopology().inputs) {
+    const kafka::Partition partition{layout.topics[input].name, task.options().partition};
+    if (const auto found = positions.find(partition); found != positions.end()) own.insert(*found);
+    const std::string cursors = cursor_topic(partition);
+    own.insert(positions.lower_bound({cursors, 0}), positions.upper_bound({cursors, INT32_MAX}));
+  }
   return encode_positions(own);
 }
 
@@ -25,6 +36,7 @@ Writer::Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& co
       consumer_(consumer),
       check_topics_(std::move(check_topics)),
       global_(instance.find_task({global_subtopology, 0})),
+      codec_(codec_of(instance.settings.producer)),
       producer_(std::move(producer)) {}
 
 Writer::~Writer() { producer_.close(Milliseconds(0)); }
@@ -38,6 +50,7 @@ bool Writer::record_result(const Result<void>& result) {
 }
 
 Result<void> Writer::check() {
+  wall_clock_ = wall_clock_ms();
   const std::lock_guard lock(mutex_);
   if (error_) return std::unexpected(*error_);
   return {};
@@ -57,11 +70,56 @@ Result<void> Writer::produce(const kafka::Record& record) {
   });
 }
 
+std::optional<TopicLimits> Writer::read_limits(std::size_t topic) const {
+  Result<kafka::Admin> admin = kafka::Admin::open(instance_.settings.impatient_admin, instance_.runtime);
+  if (!admin) return std::nullopt;
+  const Result<kafka::Settings> settings = admin->describe_settings(
+      kafka::Owner::topic, instance_.layout.topics[topic].name, {TopicLimits::setting_names()});
+  return settings ? std::optional(TopicLimits::of(*settings)) : std::nullopt;
+}
+
+Writer::KnownLimits& Writer::limits_of(std::size_t topic) {
+  const auto [entry, is_new] = limits_.try_emplace(topic);
+  if (is_new) entry->second = {read_limits(topic), monotonic_ms()};
+  return entry->second;
+}
+
+std::optional<Error> Writer::foresee_refusal(std::size_t topic, const kafka::Record& record) {
+  KnownLimits& known = limits_of(topic);
+  if (!known.limits || !known.limits->refusal(record, wall_clock_, codec_)) return std::nullopt;
+  // The limit may have been raised.
+  if (monotonic_ms() - known.read_at > limits_max_age_ms) known = {read_limits(topic), monotonic_ms()};
+  wall_clock_ = wall_clock_ms();
+  return known.limits ? known.limits->refusal(record, wall_clock_, codec_) : std::nullopt;
+}
+
+Error Writer::reconsider(Error error) {
+  const api::ErrorCode code = api::error_from_wire(error.code);
+  if (error.kind != Error::Kind::refused ||
+      (code != api::ErrorCode::message_too_large && code != api::ErrorCode::invalid_timestamp &&
+       code != api::ErrorCode::invalid_record))
+    return error;
+  bool has_changed = false;
+  std::string unknown;
+  for (const auto& [topic, known] : limits_) {
+    const std::optional<TopicLimits> limits = read_limits(topic);
+    if (!limits) unknown = instance_.layout.topics[topic].name;
+    has_changed = has_changed || (limits && limits != known.limits);
+  }
+  // A timestamp near a limit is judged differently as time passes.
+  if (has_changed || (unknown.empty() && code == api::ErrorCode::invalid_timestamp))
+    return {.kind = Error::Kind::closed, .text = error.text};
+  if (!unknown.empty()) error.text += ". To skip or name the record, allow DescribeConfigs on topic '" + unknown + "'";
+  return error;
+}
+
 Result<void> Writer::send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) {
   const std::string& name = instance_.layout.topics[topic].name;
   record.topic = name;
+  if (has_failed_) return {};
+  if (std::optional<Error> refusal = foresee_refusal(topic, record)) return std::unexpected(std::move(*refusal));
   // All windows of a key go to one partition.
-  if (partition_key && partition_key->size() != record.key.value_or("").size() && !has_failed_) {
+  if (partition_key && partition_key->size() != record.key.value_or("").size()) {
     std::int32_t& count = partition_counts_[topic];
     if (count == 0) {
       const Result<std::int32_t> found = consumer_.partition_count(name);
@@ -72,6 +130,9 @@ Result<void> Writer::send(std::size_t topic, kafka::Record& record, NullableByte
   }
   Result<void> sent = produce(record);
   if (sent || sent.error().code == api::wire_code(api::ErrorCode::message_too_large)) return sent;
+  // The topic was recreated with fewer partitions. The next worker looks it up.
+  if (record.partition && sent.error().kind == Error::Kind::config && !instance_.plan.graph.topics[topic].is_internal)
+    sent.error().kind = Error::Kind::closed;
   record_result(sent);
   return {};
 }
@@ -106,8 +167,7 @@ Result<void> Writer::log_changes(std::span<SharedTask* const> tasks, Stores stor
       if (stores == Stores::internal && task.store(store).definition().is_queryable) continue;
       std::int64_t& logged = logged_[&task.store(store)];
       task.store(store).log_changes([&](std::string_view key, NullableBytes value) {
-        record_result(
-            produce({instance_.layout.changelogs[store].name, key, value, {}, task.options().partition, now}));
+        send_internal({instance_.layout.changelogs[store].name, key, value, {}, task.options().partition, now});
         ++logged;
       });
     }

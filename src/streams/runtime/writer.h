@@ -13,10 +13,11 @@
 #include <utility>
 
 #include "streams/runtime/instance.h"
+#include "streams/runtime/topic_limits.h"
 
 namespace highwater::streams {
 
-class Writer final : public TaskHost {
+class Writer {
  public:
   // Called each second while a flush waits, and with 0 if a changelog has fewer records than were written to it. An
   // error ends the commit.
@@ -25,18 +26,30 @@ class Writer final : public TaskHost {
   Writer(Instance& instance, kafka::Producer producer, kafka::Consumer& consumer, CheckTopics check_topics);
   ~Writer();
 
-  Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) override;
-  Result<bool> read_global(std::size_t store, std::string_view key, std::string& value) override;
-  std::int64_t wall_clock() override { return wall_clock_ms(); }
+  // As in TaskHost.
+  Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key);
+  Result<bool> read_global(std::size_t store, std::string_view key, std::string& value);
+  bool needs_key(std::size_t topic) { return limits_of(topic).limits.value_or(TopicLimits()).needs_key; }
+  // For a record that cannot be skipped.
+  void send_internal(const kafka::Record& record) { record_result(produce(record)); }
 
   // `offsets` go to the group, and each task's part of `positions` to its changelogs.
   Result<void> commit(std::span<SharedTask* const> tasks, const kafka::Offsets& offsets, const Positions& positions);
   // The first failure of the producer. After one, nothing is committed.
   Result<void> check();
+  // Makes a broker's refusal of a record transient, if the next worker can foresee it.
+  Error reconsider(Error error);
 
  private:
   enum class Stores : std::uint8_t { internal, all };
+  struct KnownLimits {
+    std::optional<TopicLimits> limits;  // nothing: the topic's settings cannot be read
+    std::int64_t read_at = 0;
+  };
 
+  std::optional<TopicLimits> read_limits(std::size_t topic) const;
+  KnownLimits& limits_of(std::size_t topic);
+  std::optional<Error> foresee_refusal(std::size_t topic, const kafka::Record& record);
   bool record_result(const Result<void>& result);
   bool begin();
   Result<void> produce(const kafka::Record& record);
@@ -51,6 +64,9 @@ class Writer final : public TaskHost {
   std::shared_ptr<SharedTask> global_;
   std::map<std::size_t, std::int32_t> partition_counts_;  // of topics with windowed keys
   std::map<Store*, std::int64_t> logged_;                 // changes in the current commit
+  std::map<std::size_t, KnownLimits> limits_;
+  records::Codec codec_;
+  std::int64_t wall_clock_ = wall_clock_ms();  // as of the last check()
   bool in_transaction_ = false;
   std::atomic<bool> has_failed_ = false;
   std::mutex mutex_;  // guards the next two, which delivery callbacks write
