@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "foundation/base/saved_text.h"
 #include "foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
 
@@ -38,8 +39,13 @@ class DelimitedCodec final : public Encoder, public Decoder {
   }
 
   Result<Value> decode(std::string_view line) const override {
+    if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF")) {
+      const auto saved = decode_saved_text(line);
+      return saved ? decode(saved->text) : record_error(saved.error().text);
+    }
     if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
-    if (line.ends_with('\n')) line.remove_suffix(line.ends_with("\r\n") ? 2 : 1);
+    // A tool that splits a Windows file at LF leaves the CR.
+    while (line.ends_with('\n') || line.ends_with('\r')) line.remove_suffix(1);
     Value result = Value::container(Type::structure, columns_.size());
     const auto items = result.mutable_items();
     std::string unquoted;

@@ -155,6 +155,21 @@ TEST_CASE("Delimited lines round-trip with quotes and nulls") {
   CHECK(!delimited_encoder(row, ""));
 }
 
+TEST_CASE("A delimited line as Windows saves it gives the same row") {
+  const Schema row = Schema::structure({{"n", maybe(Type::int32)}, {"s", maybe(Type::string)}});
+  const auto decoder = *delimited_decoder(row);
+  for (const std::string mark : {"", "\xEF\xBB\xBF"}) {
+    for (const char* end : {"", "\r", "\r\n", "\r\r\n", "\r\n\r\n"}) {
+      CHECK(shown(decoder->decode(mark + "1,Oslo" + end), row) == R"({"n":1,"s":"Oslo"})");
+      CHECK(shown(decoder->decode(mark + "\"1\",\"a\r\"" + end), row) == R"({"n":1,"s":"a\r"})");
+      CHECK(shown(decoder->decode(mark + "1," + end), row) == R"({"n":1,"s":null})");
+      CHECK(shown((*delimited_decoder(Type::int32))->decode(mark + "7" + end), {}) == "7");
+    }
+  }
+  const std::string utf16 = {'\xFF', '\xFE', '1', 0, ',', 0, 'a', 0, '\r', 0};
+  CHECK(shown(decoder->decode(utf16), row) == R"({"n":1,"s":"a"})");
+}
+
 TEST_CASE("Primitives have the bytes of Kafka's serializers") {
   CHECK(written(*primitive_encoder(Type::int16), Value::int32(-2)) == "\xff\xfe");
   CHECK(written(*primitive_encoder(Type::float32), Value::float32(1.1f)) == "\x3f\x8c\xcc\xcd");
