@@ -26,8 +26,12 @@ class DatePattern {
   static Result<DatePattern> compile(std::string_view pattern, Dialect dialect = Dialect::java_time);
 
   std::string format(std::int64_t time_ms, const TimeZone& zone = {}) const;
-  // Fields that the pattern lacks are those of 1970-01-01T00:00:00 in `zone`. Case does not matter.
+  // Fields that the pattern lacks are those of 1970-01-01T00:00:00 in `zone`. Case does not matter. Fields that
+  // contradict each other are an error, except in the lenient dialect. Two digits of a year mean 2000 to 2099 in
+  // java_time, otherwise 1950 to 2049.
   Result<std::int64_t> parse(std::string_view text, const TimeZone& zone = {}) const;
+  // The date and time as written: an offset or zone in the text is not applied.
+  Result<std::int64_t> parse_local(std::string_view text) const;
 
   bool has_date_fields() const;
   bool has_time_fields() const;
@@ -43,6 +47,8 @@ class DatePattern {
   };
 
  private:
+  Result<std::int64_t> parse_fields(std::string_view text, const TimeZone* zone) const;
+
   std::string pattern_;
   Dialect dialect_ = Dialect::java_time;
   std::vector<Part> parts_;

@@ -38,6 +38,19 @@ TEST_CASE("each dialect parses as strictly as its Java class") {
   CHECK(parsed("EEE yyyy-MM-dd", "Mon 2024-02-03") == "refused");
 }
 
+TEST_CASE("any field of a time may be added to a text, but not that of another time") {
+  const std::string full = "yyyy-MM-dd HH:mm:ss.SSS ";
+  const std::string text = formatted(full.c_str(), "2021-03-05T14:06:07.089");
+  for (const char* field : {"yyyy", "uuuu", "YYYY", "QQ", "MMM", "ww", "W",  "F",  "DDD", "dd", "g", "EEE",
+                            "e",    "a",    "HH",   "kk", "KK",  "hh", "mm", "ss", "SSS", "n",  "A", "N"}) {
+    CAPTURE(field);
+    const std::string pattern = full + field;
+    CHECK(parsed(pattern.c_str(), (text + formatted(field, "2021-03-05T14:06:07.089")).c_str()) ==
+          "2021-03-05T14:06:07.089");
+    CHECK(parsed(pattern.c_str(), (text + formatted(field, "2022-08-23T05:16:17.189")).c_str()) == "refused");
+  }
+}
+
 TEST_CASE("skipped and repeated local times use the earlier offset") {
   CHECK(parsed("yyyy-MM-dd HH:mm VV", "2024-03-31 02:30 Europe/Berlin") == "2024-03-31T01:30:00.000");
   CHECK(parsed("yyyy-MM-dd HH:mm VV", "2024-10-27 02:30 Europe/Berlin") == "2024-10-27T00:30:00.000");

@@ -5,9 +5,18 @@
 namespace highwater::sql {
 namespace {
 
-Result<CompiledArgument> compile_argument(std::string_view parameter, std::string_view text) {
-  if (parameter == "REGEX") return Regex::compile(text);
-  if (parameter == "PATTERN") return datetime::DatePattern::compile(text);
+// ksqlDB's PARSE_DATE alone follows SimpleDateFormat. A pattern that is clearly written for DateTimeFormatter keeps
+// that meaning: the older class reads `uuuu` as a weekday and has no optional sections.
+Result<datetime::DatePattern> compile_pattern(std::string_view text, const Type& result) {
+  if (result.is(TypeKind::date) && !text.contains("uu") && !text.contains('[')) {
+    if (auto pattern = datetime::DatePattern::compile(text, datetime::Dialect::simple_date)) return pattern;
+  }
+  return datetime::DatePattern::compile(text);
+}
+
+Result<CompiledArgument> compile_argument(const SignatureMatch& match, std::size_t index, std::string_view text) {
+  if (match.parameters[index] == "REGEX") return Regex::compile(text);
+  if (match.parameters[index] == "PATTERN") return compile_pattern(text, match.result);
   return datetime::TimeZone::find(text);
 }
 
@@ -37,7 +46,7 @@ PreparedScalar::PreparedScalar(const ScalarFunction& function, SignatureMatch ma
     if (parameter != "REGEX" && parameter != "PATTERN" && parameter != "ZONE") continue;
     compiled_.resize(arguments.size());
     if (const Value* constant = arguments[i].constant)
-      compiled_[i] = compile_argument(parameter, constant->as_string()).value_or(CompiledArgument());
+      compiled_[i] = compile_argument(match_, i, constant->as_string()).value_or(CompiledArgument());
     if (compiled_[i].index() == 0) compiled_per_row_.push_back(i);
   }
 }
@@ -56,7 +65,7 @@ Value PreparedScalar::invoke(std::span<const Value> args, std::string& error) co
 Value PreparedScalar::compile_and_invoke(Call call) const {
   std::vector<CompiledArgument> compiled = compiled_;
   for (const std::size_t i : compiled_per_row_) {
-    auto argument = compile_argument(match_.parameters[i], call.text(i));
+    auto argument = compile_argument(match_, i, call.text(i));
     if (!argument) return call.fail(argument.error().text);
     compiled[i] = std::move(*argument);
   }

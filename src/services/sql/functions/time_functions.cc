@@ -28,21 +28,26 @@ const datetime::TimeZone& zone_argument(const Call& call, std::size_t i) {
   return call.has(i) ? std::get<datetime::TimeZone>(call.compiled[i]) : utc;
 }
 
-bool pattern_suits(const datetime::DatePattern& pattern, const Type& type) {
-  return type.is(TypeKind::time) ? !pattern.has_date_fields() : !type.is(TypeKind::date) || !pattern.has_time_fields();
-}
-
 Value format_by_pattern(const Call& call) {
   const auto& pattern = std::get<datetime::DatePattern>(call.compiled[1]);
-  if (!pattern_suits(pattern, call.match.types[0])) return call.fail("The pattern has a field that the value lacks");
+  const Type& type = call.match.types[0];
+  if ((type.is(TypeKind::time) && pattern.has_date_fields()) || (type.is(TypeKind::date) && pattern.has_time_fields()))
+    return call.fail("The pattern has a field that the value lacks");
   return Value::string(pattern.format(time_argument(call, 0), zone_argument(call, 2)));
 }
 
 Value parse_by_pattern(const Call& call) {
   const auto& pattern = std::get<datetime::DatePattern>(call.compiled[1]);
-  if (!pattern_suits(pattern, call.match.result)) return call.fail("The pattern has a field that the result lacks");
-  const auto time = pattern.parse(call.text(0), zone_argument(call, 2));
-  return time ? time_result(call, *time) : call.fail(time.error().text);
+  const Type& type = call.match.result;
+  if (type.is(TypeKind::time) && pattern.has_date_fields())
+    return call.fail("The pattern has a field that the result lacks");
+  // A date or a time of day has no zone, so an offset in the text must not move it.
+  const bool is_local = type.is(TypeKind::time) || counts_days(type);
+  const auto time = is_local ? pattern.parse_local(call.text(0)) : pattern.parse(call.text(0), zone_argument(call, 2));
+  if (!time) return call.fail(time.error().text);
+  if (type.is(TypeKind::date) && *time % datetime::ms_per_day != 0)
+    return call.fail("The text has a time of day. Use PARSE_TIMESTAMP");
+  return time_result(call, *time);
 }
 
 template <int sign>
