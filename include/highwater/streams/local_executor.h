@@ -1,11 +1,13 @@
-// Runs a graph on the calling thread, without a broker, disk or clock. Every topic has one partition, and there is no
-// cache: each update is emitted, as by Kafka's TopologyTestDriver.
+// Runs a graph on the calling thread, without a broker, disk or clock. By default one task has all partitions, and
+// there is no cache: each update is emitted, as by Kafka's TopologyTestDriver.
 #pragma once
 
 #include <highwater/streams/graph.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,12 +24,23 @@ struct OutputRecord {
   std::vector<std::pair<std::string, std::optional<std::string>>> headers = {};
 };
 
+struct LocalOptions {
+  ErrorHandler on_error = {};
+  // With a partitioner, each partition has its own tasks, and so its own state and stream time, as in an Application.
+  // It places the keys of the records that the graph writes, and returns a number below `count`.
+  std::function<std::int32_t(std::string_view key, std::int32_t count)> partitioner = {};
+  std::map<std::string, std::int32_t> partitions = {};  // of the input topics; default: 1
+  bool combines_updates = false;                        // aggregates emit at flush()
+  Milliseconds idle_close = {};                         // for close_idle_windows(); 0: never
+};
+
 class LocalExecutorBody;
 
 class LocalExecutor {
  public:
   // Copies the graph.
   static Result<LocalExecutor> open(const Graph& graph, const ErrorHandler& on_error = {});
+  static Result<LocalExecutor> open_with(const Graph& graph, LocalOptions options);
   LocalExecutor(LocalExecutor&&) noexcept;
   LocalExecutor& operator=(LocalExecutor&&) noexcept;
   ~LocalExecutor();
@@ -38,11 +51,19 @@ class LocalExecutor {
   // The same for a record from a consumer, whose partition and offset are kept.
   Result<void> pipe_received(const kafka::Received& record);
   Result<void> advance_wall_clock(Milliseconds time);
+  // Emits the updates that were combined, as a commit does.
+  Result<void> flush();
+  // As highwater.window.idle.close.ms in an Application; the wall clock must be the real one. Call it only if no input
+  // is waiting. Returns how long until it has more to do, unless that needs a record.
+  Result<std::optional<Milliseconds>> close_idle_windows();
   // Removes and returns what was written to a topic.
   std::vector<OutputRecord> read(std::string_view topic);
   Result<void> query(std::string_view store, const Query& query, const Visitor& visit) const;
-  // For long runs: frees expired windows and deleted rows once enough have accumulated. Returns the stores' bytes.
+  // For long runs: frees expired windows and deleted rows once enough have accumulated, unless updates wait for
+  // flush(). Returns the stores' bytes.
   std::size_t trim_state();
+  // As Status::late.
+  std::uint64_t late_records() const;
 
  private:
   explicit LocalExecutor(std::unique_ptr<LocalExecutorBody> body);

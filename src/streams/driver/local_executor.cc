@@ -1,9 +1,12 @@
-// The LocalExecutor: one task per subtopology, connected by queues.
+// The LocalExecutor: the tasks of all subtopologies, connected by queues.
+#include <fmt/format.h>
 #include <highwater/streams/local_executor.h>
 
+#include <algorithm>
 #include <deque>
 #include <map>
 
+#include "foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/operators/task.h"
 
@@ -11,15 +14,29 @@ namespace highwater::streams {
 
 class LocalExecutorBody final : public TaskHost {
  public:
-  LocalExecutorBody(Plan plan, const ErrorHandler& on_error)
-      : plan_(std::move(plan)), topics_(plan_.graph.topics.size()) {
+  // `counts` has the partitions of each topic.
+  LocalExecutorBody(Plan plan, LocalOptions options, const std::vector<std::int32_t>& counts)
+      : plan_(std::move(plan)), options_(std::move(options)), topics_(plan_.graph.topics.size()) {
+    for (std::size_t topic = 0; topic < topics_.size(); ++topic) topics_[topic].partitions = counts[topic];
     for (const auto& [index, part] : plan_.subtopologies) {
-      Task& task = tasks_.try_emplace(index, plan_, TaskOptions{.subtopology = index, .on_error = on_error}, *this)
-                       .first->second;
-      for (std::size_t input = 0; input < part.inputs.size(); ++input)
-        topics_[part.inputs[input]].readers.emplace_back(&task, input);
+      Tasks& tasks = tasks_[index];
+      std::int32_t count = 1;
+      for (std::size_t input = 0; input < part.inputs.size(); ++input) {
+        topics_[part.inputs[input]].readers.emplace_back(&tasks, input);
+        if (index != global_subtopology) count = std::max(count, counts[part.inputs[input]]);
+      }
+      for (std::int32_t partition = 0; partition < count; ++partition) {
+        const TaskOptions own{.subtopology = index,
+                              .partition = partition,
+                              .combines_updates = options_.combines_updates,
+                              .on_error = options_.on_error};
+        all_.push_back(&tasks.emplace_back(plan_, own, *this));
+      }
     }
-    for (auto& [index, task] : tasks_) task.start();
+    for (LocalTask* local : all_) {
+      local->task.start();
+      note_error(local->task);
+    }
   }
 
   // A negative offset is replaced by the topic's next one.
@@ -33,29 +50,61 @@ class LocalExecutorBody final : public TaskHost {
 
   Result<void> advance(Milliseconds time) {
     now_ += time.count();
-    for (auto& [index, task] : tasks_) task.punctuate(Clock::wall_clock, now_);
+    for (LocalTask* local : all_) {
+      local->task.punctuate(Clock::wall_clock, now_);
+      note_error(local->task);
+    }
     return drain();
+  }
+
+  // What one task emits may be held back by the next.
+  Result<void> flush() {
+    while (std::exchange(has_unflushed_, false)) {
+      for (LocalTask* local : all_) {
+        local->task.flush();
+        note_error(local->task);
+      }
+      HW_TRY(drain());
+    }
+    return {};
+  }
+
+  Result<std::optional<Milliseconds>> close_idle_windows() {
+    const std::int64_t idle = options_.idle_close.count();
+    if (idle <= 0) return std::nullopt;
+    for (LocalTask* local : all_) {
+      if (!local->closes_at || *local->closes_at > now_) continue;
+      const std::optional<std::int64_t> next = local->task.close_windows(now_ - idle);
+      local->closes_at = next ? std::optional(*next + idle) : std::nullopt;
+      note_error(local->task);
+    }
+    HW_TRY(drain());
+    std::optional<Milliseconds> delay;
+    for (const LocalTask* local : all_)
+      if (local->closes_at)
+        delay = std::min(delay.value_or(Milliseconds::max()), Milliseconds(*local->closes_at - now_));
+    return delay;
   }
 
   // Processes what the tasks have written to each other, the lowest timestamp first.
   Result<void> drain() {
-    for (;;) {
-      for (auto& [index, task] : tasks_)
-        if (const auto& error = task.error()) return std::unexpected(*error);
+    while (!error_) {
       std::optional<std::size_t> next;
       for (std::size_t i = 0; i < topics_.size(); ++i)
         if (!topics_[i].queue.empty() &&
-            (!next || topics_[i].queue.front().timestamp < topics_[*next].queue.front().timestamp))
+            (!next || topics_[i].queue.front().record.timestamp < topics_[*next].queue.front().record.timestamp))
           next = i;
       if (!next) return {};
       Topic& topic = topics_[*next];
-      const OutputRecord& record = topic.queue.front();
+      const auto& [partition, record] = topic.queue.front();
       std::vector<Header> headers;
       headers.reserve(record.headers.size());
       for (const auto& [key, value] : record.headers) headers.push_back({key, value});
-      deliver(topic, {plan_.graph.topics[*next].name, 0, -1, record.timestamp, record.key, record.value, headers});
+      deliver(topic,
+              {plan_.graph.topics[*next].name, partition, -1, record.timestamp, record.key, record.value, headers});
       topic.queue.pop_front();
     }
+    return std::unexpected(*error_);
   }
 
   std::vector<OutputRecord> read(std::string_view name) {
@@ -64,45 +113,76 @@ class LocalExecutorBody final : public TaskHost {
   }
 
   Result<void> query(std::string_view name, const Query& query, const Visitor& visit) {
-    const Result<std::size_t> store = plan_.queryable_store(name);
-    if (!store) return std::unexpected(store.error());
-    return query_store(tasks_.at(plan_.graph.stores[*store].subtopology).store(*store), query, visit);
+    HW_ASSIGN(const std::size_t store, plan_.queryable_store(name));
+    bool continues = true;
+    const Visitor visit_until_stopped = [&](const Event& event) { return continues = visit(event); };
+    for (LocalTask& local : tasks_.at(plan_.graph.stores[store].subtopology)) {
+      const bool is_selected = !options_.partitioner || !query.partition || query.partition == local.partition();
+      if (continues && is_selected) HW_TRY(query_store(local.task.store(store), query, visit_until_stopped));
+    }
+    return {};
   }
 
   std::size_t trim_state() {
     const auto total = [this](auto&& prepare) {
       std::size_t bytes = 0;
-      for (auto& [index, task] : tasks_) {
-        for (const std::size_t store : task.subtopology().stores) {
-          prepare(task.store(store));
-          bytes += task.store(store).cached_bytes();
+      for (LocalTask* local : all_) {
+        for (const std::size_t store : local->task.subtopology().stores) {
+          prepare(local->task.store(store));
+          bytes += local->task.store(store).cached_bytes();
         }
       }
       return bytes;
     };
+    // Logging would mark the combined updates as emitted.
+    if (has_unflushed_) return total([](Store&) {});
     const std::size_t bytes = total([](Store& store) { store.log_changes([](std::string_view, NullableBytes) {}); });
     // Dropping visits every entry, so it waits until the state has grown by a quarter.
     if (bytes <= trimmed_bytes_ + trimmed_bytes_ / 4) return bytes;
     return trimmed_bytes_ = total([](Store& store) { store.drop_expired(); });
   }
 
-  Result<void> send(std::size_t index, kafka::Record& record, NullableBytes) override {
+  std::uint64_t late_records() const {
+    std::uint64_t late = 0;
+    for (LocalTask* local : all_) late += local->task.counters().late;
+    return late;
+  }
+
+  Result<void> send(std::size_t index, kafka::Record& record, NullableBytes partition_key) override {
+    Topic& topic = topics_[index];
     OutputRecord copy{std::optional<std::string>(record.key), std::optional<std::string>(record.value),
                       record.timestamp.value_or(now_)};
     for (const Header& header : record.headers) copy.headers.emplace_back(header.key, header.value);
-    if (!topics_[index].readers.empty()) topics_[index].queue.push_back(copy);
-    if (!plan_.graph.topics[index].is_internal) topics_[index].written.push_back(std::move(copy));
+    if (!topic.readers.empty()) {
+      if (!record.partition && partition_key && options_.partitioner)
+        record.partition = options_.partitioner(*partition_key, topic.partitions);
+      topic.queue.push_back({record.partition.value_or(0), copy});
+    }
+    if (!plan_.graph.topics[index].is_internal) topic.written.push_back(std::move(copy));
     return {};
   }
   Result<bool> read_global(std::size_t store, std::string_view key, std::string& value) override {
-    return tasks_.at(global_subtopology).read(store, key, value);
+    return tasks_.at(global_subtopology).front().task.read(store, key, value);
   }
   std::int64_t wall_clock() override { return now_; }
 
  private:
+  struct LocalTask {
+    LocalTask(const Plan& plan, const TaskOptions& options, TaskHost& host) : task(plan, options, host) {}
+    std::int32_t partition() const { return task.options().partition; }
+
+    Task task;
+    std::optional<std::int64_t> closes_at;  // when a window may close without a record
+  };
+  using Tasks = std::deque<LocalTask>;  // of one subtopology, by partition; never empty
+  struct Queued {
+    std::int32_t partition = 0;
+    OutputRecord record;
+  };
   struct Topic {
-    std::vector<std::pair<Task*, std::size_t>> readers;
-    std::deque<OutputRecord> queue;
+    std::int32_t partitions = 1;
+    std::vector<std::pair<Tasks*, std::size_t>> readers;
+    std::deque<Queued> queue;
     std::vector<OutputRecord> written;
     std::int64_t next_offset = 0;
   };
@@ -112,20 +192,58 @@ class LocalExecutorBody final : public TaskHost {
       if (plan_.graph.topics[i].name == name) return &topics_[i];
     return nullptr;
   }
-  static void deliver(Topic& topic, kafka::Received record) {
+
+  void note_error(Task& task) {
+    if (!error_ && task.error()) error_ = task.error();
+  }
+
+  void deliver(Topic& topic, kafka::Received record) {
     if (record.offset < 0) record.offset = topic.next_offset++;
-    for (const auto& [task, input] : topic.readers) {
-      task->prepare(input, record);
-      task->process(input);
+    const auto partition = static_cast<std::size_t>(record.partition);
+    for (const auto& [tasks, input] : topic.readers) {
+      // Any task without stores can serve a partition that was added.
+      LocalTask& local = (*tasks)[partition % tasks->size()];
+      if (options_.partitioner && partition >= tasks->size() && !local.task.subtopology().stores.empty() &&
+          local.task.options().subtopology != global_subtopology) {
+        local.task.fail(fmt::format("Topic '{}' has new partitions, so its keys have moved", record.topic));
+      } else {
+        local.task.prepare(input, record);
+        local.task.process(input);
+      }
+      local.closes_at = now_ + options_.idle_close.count();
+      note_error(local.task);
     }
+    has_unflushed_ = options_.combines_updates;
   }
 
   Plan plan_;
+  LocalOptions options_;
   std::vector<Topic> topics_;
-  std::map<std::int32_t, Task> tasks_;
+  std::map<std::int32_t, Tasks> tasks_;  // by subtopology
+  std::vector<LocalTask*> all_;          // the same, in order
+  std::optional<Error> error_;           // the first of any task
   std::int64_t now_ = 0;
   std::size_t trimmed_bytes_ = 0;
+  bool has_unflushed_ = false;
 };
+
+namespace {
+
+Result<std::vector<std::int32_t>> count_partitions(const Plan& plan, const LocalOptions& options) {
+  std::vector<std::int32_t> counts;
+  for (const TopicSpec& topic : plan.graph.topics) {
+    const auto given = options.partitions.find(topic.name);
+    if (!options.partitioner || topic.is_internal || given == options.partitions.end()) {
+      counts.push_back(options.partitioner && topic.is_internal ? 0 : 1);
+    } else {
+      counts.push_back(std::max(given->second, 1));
+    }
+  }
+  if (!options.partitioner) return counts;
+  return plan.partition_counts(std::move(counts));
+}
+
+}  // namespace
 
 LocalExecutor::LocalExecutor(std::unique_ptr<LocalExecutorBody> body) : body_(std::move(body)) {}
 LocalExecutor::LocalExecutor(LocalExecutor&&) noexcept = default;
@@ -133,10 +251,14 @@ LocalExecutor& LocalExecutor::operator=(LocalExecutor&&) noexcept = default;
 LocalExecutor::~LocalExecutor() = default;
 
 Result<LocalExecutor> LocalExecutor::open(const Graph& graph, const ErrorHandler& on_error) {
-  Result<Plan> plan = Plan::create(graph.body());
-  if (!plan) return std::unexpected(plan.error());
-  auto body = std::make_unique<LocalExecutorBody>(std::move(*plan), on_error);
-  if (const Result<void> started = body->drain(); !started) return std::unexpected(started.error());
+  return open_with(graph, {.on_error = on_error});
+}
+
+Result<LocalExecutor> LocalExecutor::open_with(const Graph& graph, LocalOptions options) {
+  HW_ASSIGN(Plan plan, Plan::create(graph.body()));
+  HW_ASSIGN(const std::vector<std::int32_t> counts, count_partitions(plan, options));
+  auto body = std::make_unique<LocalExecutorBody>(std::move(plan), std::move(options), counts);
+  HW_TRY(body->drain());
   return LocalExecutor(std::move(body));
 }
 
@@ -147,8 +269,11 @@ Result<void> LocalExecutor::pipe(const kafka::Record& record) {
 
 Result<void> LocalExecutor::pipe_received(const kafka::Received& record) { return body_->pipe(record); }
 Result<void> LocalExecutor::advance_wall_clock(Milliseconds time) { return body_->advance(time); }
+Result<void> LocalExecutor::flush() { return body_->flush(); }
+Result<std::optional<Milliseconds>> LocalExecutor::close_idle_windows() { return body_->close_idle_windows(); }
 std::vector<OutputRecord> LocalExecutor::read(std::string_view topic) { return body_->read(topic); }
 std::size_t LocalExecutor::trim_state() { return body_->trim_state(); }
+std::uint64_t LocalExecutor::late_records() const { return body_->late_records(); }
 
 Result<void> LocalExecutor::query(std::string_view store, const Query& query, const Visitor& visit) const {
   return body_->query(store, query, visit);
