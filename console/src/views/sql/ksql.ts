@@ -33,7 +33,9 @@ export interface QueryDescription {
   consumerGroupId?: string;
   sources: string[];
   sinks: string[];
-  queryErrors: { timestamp: number; errorMessage: string }[];
+  queryErrors: { timestamp: number; errorMessage: string; host?: string }[];
+  ksqlHostQueryStatus?: Record<string, string>;
+  lateRecords?: number | null;
 }
 
 export interface SourceDescription {

@@ -5,7 +5,7 @@ import { Icon } from "../../components/icon";
 import { Card, Empty, Loaded, Notice, Page } from "../../components/page";
 import { State } from "../../components/state";
 import { Table } from "../../components/table";
-import { timestamp } from "../../format";
+import { number, timestamp } from "../../format";
 import { href, Link, navigate, Params } from "../../router";
 import { SqlText } from "./input";
 import { execute, QueryDescription, QuerySummary, useStatement } from "./ksql";
@@ -46,11 +46,7 @@ function QueryPage({ id }: { id: string }) {
       <Loaded resource={resource}>
         {(query) => (
           <>
-            {query.queryErrors.map((error, i) => (
-              <Notice key={i} tone={query.state === "ERROR" ? "bad" : "warn"}>
-                {timestamp(error.timestamp)}: {error.errorMessage}
-              </Notice>
-            ))}
+            <Problems query={query} />
             <div className="query">
               <Card title="Topology">
                 <Topology text={query.topology} />
@@ -72,6 +68,28 @@ function QueryPage({ id }: { id: string }) {
         )}
       </Loaded>
     </Page>
+  );
+}
+
+function Problems({ query: { queryErrors, ksqlHostQueryStatus, lateRecords, state } }: { query: QueryDescription }) {
+  const hosts = Object.entries(ksqlHostQueryStatus ?? {});
+  const silent = hosts.filter(([, status]) => status === "UNRESPONSIVE").map(([host]) => host);
+  return (
+    <>
+      {queryErrors.map((error, i) => (
+        <Notice key={i} tone={state === "ERROR" ? "bad" : "warn"}>
+          {timestamp(error.timestamp)}
+          {hosts.length > 1 && error.host && ` on ${error.host}`}: {error.errorMessage}
+        </Notice>
+      ))}
+      {silent.length > 0 && <Notice tone="warn">The state on {silent.join(", ")} is unknown: no answer.</Notice>}
+      {!!lateRecords && (
+        <Notice tone="warn">
+          Late records: {number(lateRecords)}. They came after their window had closed, and are missing from its result.
+          A longer GRACE PERIOD accepts such records.
+        </Notice>
+      )}
+    </>
   );
 }
 
