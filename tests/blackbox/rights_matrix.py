@@ -186,6 +186,7 @@ SQL = [
     sql("select", READ, "SELECT * FROM b_table;", "POST /query-stream", shows="hush"),
     sql("select", READ, "SELECT * FROM b_data EMIT CHANGES;", "POST /query-stream", is_stream=True),
     sql("select", READ, "SELECT * FROM b_table;", "POST /highwater/pull", status=(503,)),  # it lacks what a server adds
+    listing("POST /highwater/queries", SEE, "b_query", body={}),
     sql("print", READ, "PRINT 'b.data' FROM BEGINNING LIMIT 1;", "POST /query", shows="hush"),
     Call("POST /close-query", OWNER, {"queryId": "{push}"}, refusal=(400,)),
     Call("POST /inserts-stream", WRITE, '{"target": "b_data"} {"k": "1"}'),

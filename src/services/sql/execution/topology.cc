@@ -68,20 +68,36 @@ streams::ErrorHandler error_handler(const Plan& plan, const ProcessingLog& log) 
   };
 }
 
+// For a store that only records which keys exist.
+class EmptyCodec final : public RowCodec {
+ public:
+  std::unique_ptr<Codec> clone() const override { return std::make_unique<EmptyCodec>(); }
+  streams::Result<bool> encode(const void*, std::string&) override { return true; }
+  streams::Result<bool> decode(std::string_view, void*) override { return true; }
+};
+
 class TopologyBuilder {
  public:
   TopologyBuilder(const Plan& plan, const ExecutionContext& context) : plan_(plan), context_(context) {}
 
   SqlResult<Topology> persistent(const Source& target) {
     HW_TRY(add_steps());
+    Topology topology{.on_error = error_handler(plan_, context_.log)};
+    if (!source_store_.empty()) topology.derived_table = view(target, source_store_);
+    if (target.kind == SourceKind::table && store_.empty()) add_result_store();
+    if (target.kind == SourceKind::table) topology.table = view(target, store_);
     if (!target.read_only) HW_TRY(add_sink(target));
-    std::optional<TableView> table;
-    if (target.kind == SourceKind::table) table = add_view(target);
-    return Topology{std::move(graph_), error_handler(plan_, context_.log), std::move(table)};
+    topology.graph = std::move(graph_);
+    return topology;
   }
 
   SqlResult<Topology> push(const RowConsumer& consumer) {
     HW_TRY(add_steps());
+    if (deletes_absent_rows()) {
+      const Step& last = plan_.steps.back();
+      const streams::Format keys{internal_codec(last.key_width), std::make_shared<EmptyCodec>()};
+      drop_absent_deletions(graph_.to_table(nodes_.back(), {"sent", with_window(keys, last.partitioning.window)}));
+    }
     const auto deliver = [consumer, columns = plan_.analysis.columns, kind = plan_.analysis.kind](const Event& event,
                                                                                                   Output&) {
       if (event.value != nullptr) {
@@ -103,6 +119,20 @@ class TopologyBuilder {
       row.back() = Value::int64(column.expr->text == "WINDOWSTART" ? event.window.start : event.window.end);
     }
     return row;
+  }
+
+  // A filter that has no old values turns every row that does not match into a deletion, and so may a foreign-key join.
+  // Other joins and aggregates know the old values.
+  bool deletes_absent_rows() const {
+    const Analysis& analysis = plan_.analysis;
+    if (analysis.kind != SourceKind::table || !analysis.query.group_by.empty()) return false;
+    return analysis.joins.empty() ? analysis.query.where != nullptr
+                                  : analysis.joins[0].strategy == JoinStrategy::foreign_key;
+  }
+
+  // A filter of a stored table omits the deletion of a row that the store did not have.
+  void drop_absent_deletions(NodeId stored) {
+    nodes_.push_back(graph_.filter_table(stored, [](const Event&) { return true; }));
   }
 
   SqlResult<void> add_steps() {
@@ -155,6 +185,7 @@ class TopologyBuilder {
   }
 
   NodeId add(const TableStep& table, const Step& step) {
+    if (plan_.analysis.joins.empty()) source_store_ = table.store;
     return graph_.to_table(input(step), {table.store, stored_format(step)});
   }
 
@@ -184,6 +215,8 @@ class TopologyBuilder {
   NodeId add(const FilterStep& filter, const Step& step) {
     const streams::Predicate keep = row_predicate(filter.predicate, context_.log);
     after_store_.emplace_back([keep](const Event& event) { return keep(event) ? event.value : nullptr; });
+    // The old row may have passed the condition of a replaced query, so the result's store decides about deletions.
+    if (!source_store_.empty()) return map_stream(input(step), after_store_.back());
     if (step.kind == SourceKind::table) return graph_.filter_table(input(step), keep);
     return graph_.transform(input(step), [keep](const Event& event, Output& out) {
       if (event.value != nullptr && keep(event)) out.forward(event);
@@ -234,31 +267,36 @@ class TopologyBuilder {
   }
 
   // An aggregate's store serves pull queries too; other tables get a store of their result.
-  TableView add_view(const Source& target) {
-    const Step& last = plan_.steps.back();
-    if (store_.empty()) {
-      store_ = "result";
-      after_store_.clear();
-      graph_.to_table(nodes_.back(), {store_, stored_format(last)});
-    }
+  void add_result_store() {
+    store_ = "result";
+    after_store_.clear();
+    const NodeId stored = graph_.to_table(nodes_.back(), {store_, stored_format(plan_.steps.back())});
+    if (!source_store_.empty() && plan_.analysis.query.where) drop_absent_deletions(stored);
+  }
+
+  TableView view(const Source& target, const std::string& store) const {
     Columns stored = target.columns;
     std::erase_if(stored, [](const Column& column) { return column.role == ColumnRole::key; });
-    after_store_.push_back(row_reader(target, stored, target.readable_columns()));
-    const auto read = [functions = after_store_](Event event) {
+    std::vector<streams::Mapper> functions = after_store_;
+    functions.push_back(row_reader(target, stored, target.readable_columns()));
+    const auto read = [functions](Event event) {
       for (const streams::Mapper& function : functions) {
         if (event.value != nullptr) event.value = function(event);
       }
       return event.value;
     };
-    return {store_, last.partitioning.is_reproducible(), read};
+    const Partitioning& by = plan_.steps.back().partitioning;
+    return {store, by.is_reproducible(), by.source != nullptr, read};
   }
 
   const Plan& plan_;
   const ExecutionContext& context_;
   streams::Graph graph_;
   std::vector<NodeId> nodes_;  // by step
+  std::string source_store_;   // has whole rows of the only source; empty in a push query
   std::string store_;
-  std::vector<streams::Mapper> after_store_;  // from an entry of store_ to a row of the result
+  // From an entry of store_, or else of source_store_, to a row of the result.
+  std::vector<streams::Mapper> after_store_;
 };
 
 }  // namespace

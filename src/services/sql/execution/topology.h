@@ -18,6 +18,8 @@ struct TableView {
   std::string store;  // its keys are Rows of the key columns, in no useful order
   // If false, Application::locate() does not find a key's partition: look the key up in each one.
   bool locates_keys = true;
+  // The source's producers placed the keys, perhaps with another partitioner than the one of locate().
+  bool has_foreign_placement = false;
   // Turns an entry of the store into a Row of the table's readable_columns(), or null if HAVING hides it.
   // ROWPARTITION and ROWOFFSET are NULL. Each pull query needs its own copy.
   streams::Mapper read;
@@ -27,6 +29,9 @@ struct Topology {
   streams::Graph graph;
   streams::ErrorHandler on_error;  // writes to the processing log, and decides whether the query goes on
   std::optional<TableView> table;
+  // If the query keeps the rows of its source table: derives the result from them, and so is right for rows that
+  // arrived before CREATE OR REPLACE.
+  std::optional<TableView> derived_table;
 };
 
 struct ExecutionContext {

@@ -97,8 +97,9 @@ SqlResult<std::map<kafka::Partition, kafka::Position>> Clients::end_of(const std
   return positions;
 }
 
-SqlResult<kafka::Consumer> Clients::open_consumer() const {
-  kafka::Config own = config_;
+SqlResult<kafka::Consumer> Clients::open_consumer(kafka::Config overrides) const {
+  kafka::Config own = std::move(overrides);
+  own.insert(config_.begin(), config_.end());
   own.insert({{"isolation.level", "read_committed"},
               {"auto.offset.reset", "earliest"},
               {"fetch.max.bytes", "2097152"},

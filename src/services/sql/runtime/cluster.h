@@ -39,7 +39,7 @@ class Clients {
   // Where the committed records of its partitions end.
   SqlResult<std::map<kafka::Partition, kafka::Position>> end_of(const std::string& topic);
   // A consumer of committed records, without a group.
-  SqlResult<kafka::Consumer> open_consumer() const;
+  SqlResult<kafka::Consumer> open_consumer(kafka::Config overrides = {}) const;
 
  private:
   kafka::Config config_;

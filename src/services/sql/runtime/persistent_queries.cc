@@ -146,6 +146,8 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
     out.counter("highwater_sql_query_produced_total", "Records that a query has written.").add(labels, status.produced);
     out.counter("highwater_sql_query_dropped_total", "Records that were late or had no key.")
         .add(labels, status.dropped);
+    out.counter("highwater_sql_query_late_total", "Records that came after their window had closed.")
+        .add(labels, found.late_records);
     out.counter("highwater_sql_query_errors_total", "Records that could not be read or written.")
         .add(labels, status.errors);
     out.counter("highwater_sql_query_restored_total", "Changelog records that were replayed.")

@@ -2,17 +2,20 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
 #include "foundation/base/backoff.h"
 #include "services/sql/formats/internal_format.h"
 #include "services/sql/runtime/cluster.h"
+#include "services/sql/runtime/query_properties.h"
 
 namespace highwater::sql {
 namespace {
 
 using RowSize = std::uint32_t;  // little-endian
+constexpr std::int32_t any_partition = -1;
 constexpr std::size_t rows_per_tick = 4096;
 // A server that scans sends an empty row at least once a second.
 constexpr kafka::Milliseconds peer_silence_limit{15'000};
@@ -29,7 +32,8 @@ SqlResult<T> checked(streams::Result<T> result) {
 
 class PullRun {
  public:
-  PullRun(const PullQuery& query, RowSink& sink) : query_(query), plan_(query.plan), sink_(sink) {}
+  PullRun(const PullQuery& query, Search search, RowSink& sink)
+      : query_(query), plan_(query.plan), sink_(sink), search_(search) {}
 
   SqlResult<void> attach(const PersistentQueries& queries) {
     const RunningQueryPtr running = queries.running(query_.source);
@@ -38,21 +42,33 @@ class PullRun {
     view_ = *running->table;
     HW_ASSIGN(locations_, checked(running_->application.locate_all(view_.store)));
     keys_.clear();
-    if (!plan_.keys || !view_.locates_keys) return {};
+    if (!plan_.keys) return {};
     for (const Row& key : *plan_.keys) {
+      if (!view_.locates_keys) {
+        keys_[any_partition].push_back(key);
+        continue;
+      }
       HW_ASSIGN(const streams::Location location, checked(running_->application.locate(view_.store, &key)));
       keys_[location.partition].push_back(key);
     }
     return {};
   }
 
-  // Reads the partitions that were not read yet.
   SqlResult<void> read_all(const Forwarding& forwarding) {
+    HW_TRY(read_remaining(forwarding));
+    if (search_ == Search::other_partitions || !may_have_missed_keys()) return {};
+    search_ = Search::other_partitions;
+    done_.clear();
+    return read_remaining(forwarding);
+  }
+
+  SqlResult<void> read_remaining(const Forwarding& forwarding) {
     std::map<std::string, PartitionSet> remote;
     SqlResult<void> result;
     for (const streams::Location& location : locations_) {
       const std::int32_t partition = location.partition;
-      if (done_.contains(partition) || (plan_.keys && view_.locates_keys && !keys_.contains(partition))) continue;
+      const auto has_keys = [&](const auto& entry) { return is_searched(partition, entry.first); };
+      if (done_.contains(partition) || (plan_.keys && std::ranges::none_of(keys_, has_keys))) continue;
       if (!location.is_local) {
         remote[location.active].insert(partition);
       } else if (auto read = read_partition(partition); !read) {
@@ -69,6 +85,7 @@ class PullRun {
 
   SqlResult<void> read_partition(std::int32_t partition) {
     if (is_over()) return {};
+    HW_TRY(check_lag(partition));
     streams::Query range{.earliest_start = plan_.earliest_start,
                          .latest_start = plan_.latest_start,
                          .partition = partition,
@@ -79,9 +96,12 @@ class PullRun {
     };
     const std::uint64_t before = rows_;
     SqlResult<void> result = plan_.keys ? SqlResult<void>() : read();
-    for (const Row& key : plan_.keys && !view_.locates_keys ? *plan_.keys : keys_[partition]) {
-      range.key = &key;
-      if (result && continues_) result = read();
+    for (const auto& [expected, keys] : keys_) {
+      if (!is_searched(partition, expected)) continue;
+      for (const Row& key : keys) {
+        range.key = &key;
+        if (result && continues_ && count_visit()) result = read();
+      }
     }
     return conclude(result, {partition}, before);
   }
@@ -91,6 +111,29 @@ class PullRun {
   bool is_over() const { return !continues_ || final_error_; }
 
  private:
+  bool is_searched(std::int32_t partition, std::int32_t expected) const {
+    return expected == any_partition || (partition == expected) == (search_ == Search::expected_partition);
+  }
+
+  // Only the number of rows shows that all keys were found, because other servers send no keys.
+  bool may_have_missed_keys() const {
+    if (!plan_.keys || !view_.locates_keys || !view_.has_foreign_placement) return false;
+    return rows_ < plan_.keys->size() || (plan_.table->window && plan_.keys->size() > 1);
+  }
+
+  SqlResult<void> check_lag(std::int32_t partition) const {
+    if (!query_.reads_standbys || !query_.max_lag) return {};
+    for (const streams::TaskStatus& task : running_->application.status().tasks) {
+      if (task.partition != partition || task.role == streams::TaskStatus::Role::active) continue;
+      if (task.changelog_lag > *query_.max_lag)
+        return unavailable(fmt::format("A copy of partition {} is {} records behind, which exceeds {}.", partition,
+                                       task.changelog_lag, max_lag_property));
+    }
+    return {};
+  }
+
+  bool count_visit() { return ++visited_ % rows_per_tick != 0 || (continues_ = sink_.tick()); }
+
   SqlResult<void> conclude(SqlResult<void> result, const PartitionSet& partitions, std::uint64_t rows_before) {
     if (result) done_.insert(partitions.begin(), partitions.end());
     if (!result && (rows_ != rows_before || result.error().kind != ErrorKind::unavailable))
@@ -104,7 +147,7 @@ class PullRun {
   }
 
   bool visit(const streams::Event& event) {
-    if (++visited_ % rows_per_tick == 0 && !sink_.tick()) return continues_ = false;
+    if (!count_visit()) return false;
     const void* stored = view_.read(event);
     if (stored == nullptr) return true;
     std::string error;
@@ -133,7 +176,7 @@ class PullRun {
     if (is_over()) return {};
     if (server.empty()) return unavailable("A partition has no owner now.");
     Json body = forwarding.body;
-    Json& list = body.add("partitions", Json::array());
+    Json& list = body.add(std::string(partitions_member(search_)), Json::array());
     for (const std::int32_t partition : partitions) list.push(partition);
     const std::string text = body.dump();
     const std::uint64_t before = rows_;
@@ -174,11 +217,12 @@ class PullRun {
   const PullQuery& query_;
   const PullPlan& plan_;
   RowSink& sink_;
+  Search search_;
   RunningQueryPtr running_;
   TableView view_;
   std::vector<streams::Location> locations_;
-  std::map<std::int32_t, std::vector<Row>> keys_;
-  PartitionSet done_;
+  std::map<std::int32_t, std::vector<Row>> keys_;  // by their expected partition
+  PartitionSet done_;                              // in this search
   Row row_;
   std::uint64_t rows_ = 0;
   std::uint64_t visited_ = 0;
@@ -190,7 +234,7 @@ class PullRun {
 
 SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& queries, const Forwarding& forwarding,
                                kafka::Milliseconds limit, RowSink& sink) {
-  PullRun run(query, sink);
+  PullRun run(query, Search::expected_partition, sink);
   const Deadline deadline(limit);
   StopSignal timer;
   for (std::int32_t failures = 1; sink.tick(); ++failures) {
@@ -210,8 +254,8 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
 }
 
 SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQueries& queries,
-                                     const PartitionSet& partitions, RowSink& sink) {
-  PullRun run(query, sink);
+                                     const PartitionSet& partitions, Search search, RowSink& sink) {
+  PullRun run(query, search, sink);
   HW_TRY(run.attach(queries));
   for (const std::int32_t partition : partitions) HW_TRY(run.read_partition(partition));
   return {};

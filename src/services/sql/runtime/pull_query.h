@@ -2,6 +2,7 @@
 // own stores and returns the rows in the internal format, each after its size.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 
@@ -15,14 +16,22 @@ inline constexpr std::string_view forwarded_pull_path = "/highwater/pull";
 
 using PartitionSet = std::set<std::int32_t>;
 
+// Where a lookup searches for a key: in the partition that Kafka's default partitioner gives it, or in the others.
+enum class Search : std::uint8_t { expected_partition, other_partitions };
+// The member of a forwarded request that lists the partitions. Earlier releases ignore the second, and find nothing.
+constexpr std::string_view partitions_member(Search search) {
+  return search == Search::expected_partition ? "partitions" : "otherPartitions";
+}
+
 struct PullQuery {
   const PullPlan& plan;
   const PersistentQuery& source;  // maintains the table
   bool reads_standbys = false;
+  std::optional<std::int64_t> max_lag;  // of a standby, in changelog records
   ProcessingLog log;
 };
 
-// The request for another server, which gets the member "partitions" added.
+// The request for another server, which gets partitions_member() added.
 struct Forwarding {
   const http::Client& client;
   Json body;
@@ -34,7 +43,7 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
                                kafka::Milliseconds limit, RowSink& sink);
 // For a forwarded request. Fails at once if a partition is not here.
 SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQueries& queries,
-                                     const PartitionSet& partitions, RowSink& sink);
+                                     const PartitionSet& partitions, Search search, RowSink& sink);
 // An empty row only shows that the server is alive.
 void append_forwarded_row(std::string& out, std::span<const Value> row);
 

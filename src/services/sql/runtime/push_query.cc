@@ -5,34 +5,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/producer/partitioner.h"
+#include "foundation/base/whole_number.h"
 #include "services/sql/execution/source_reader.h"
 #include "services/sql/plan/layout.h"
+#include "services/sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {
 
-class StateShare {
- public:
-  explicit StateShare(StateBudget& budget) : budget_(budget) { ++budget_.queries; }
-  StateShare(const StateShare&) = delete;
-  StateShare& operator=(const StateShare&) = delete;
-  ~StateShare() {
-    budget_.used -= bytes_;
-    --budget_.queries;
-  }
+using kafka::Milliseconds;
 
-  SqlResult<void> update(std::size_t bytes) {
-    const std::size_t total = budget_.used += bytes - std::exchange(bytes_, bytes);
-    if (total <= budget_.limit || bytes * budget_.queries < total) return {};
-    return invalid(
-        "The state of push queries exceeds highwater.sql.push.max.state.bytes. Use CREATE ... AS SELECT, which keeps "
-        "its state on disk.");
-  }
+constexpr Milliseconds backlog_check{100};
 
- private:
-  StateBudget& budget_;
-  std::size_t bytes_ = 0;
-};
+std::unexpected<Error> query_error(const kafka::Error& error) { return cluster_error("The query failed", error); }
 
 // Windows and joins need the merge in event time. A record without one comes first, and the topology reports it.
 std::function<std::int64_t(const kafka::Received&)> event_time(const Source& source, const RegistryPtr& registry) {
@@ -50,35 +36,120 @@ std::function<std::int64_t(const kafka::Received&)> event_time(const Source& sou
   };
 }
 
+// Without stream time, one task for all partitions has the same result wherever the keys are, and survives new ones.
+bool uses_stream_time(const Plan& plan) {
+  const auto has_window = [](const AnalyzedJoin& join) { return join.within.has_value(); };
+  return plan.analysis.query.window || std::ranges::any_of(plan.analysis.joins, has_window);
+}
+
+// A setting of the streams runtime, from the request or else from the server's file.
+Milliseconds duration_of(const PushContext& context, const std::string& name, std::int64_t fallback) {
+  const std::string text =
+      property_or(context.properties, name, property_or(context.settings.query_defaults, name, ""));
+  return Milliseconds(whole_number<std::int64_t>(text).value_or(fallback));
+}
+
+std::size_t cache_bytes_of(const PushContext& context) {
+  const std::string text = property_or(context.properties, "statestore.cache.max.bytes",
+                                       property_or(context.properties, "cache.max.bytes.buffering", ""));
+  return whole_number<std::size_t>(text).value_or(context.settings.push_cache_bytes);
+}
+
 class PushQuery final : public StreamedQuery {
  public:
-  PushQuery(PlanPtr plan, std::unique_ptr<TopicReader> reader, StateBudget& budget)
-      : StreamedQuery(std::move(reader)), plan_(std::move(plan)), share_(budget) {}
+  PushQuery(PlanPtr plan, std::unique_ptr<TopicReader> reader, const PushContext& context)
+      : StreamedQuery(std::move(reader)),
+        plan_(std::move(plan)),
+        share_(context.budget),
+        late_records_(context.late_records),
+        cache_bytes_(plan_->analysis.aggregates.empty() ? 0 : cache_bytes_of(context)),
+        flush_interval_(duration_of(context, "commit.interval.ms", 1000)) {}
 
-  SqlResult<void> start(const ExecutionContext& context, RowSink& sink) {
+  SqlResult<void> start(const std::optional<SortPlan>& sort, const PushContext& context) {
+    RowSink& sink =
+        sort ? sorter_.emplace(*sort, RowSorter::Output::result, context.budget, context.sink) : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
-    HW_ASSIGN(const Topology topology, push_topology(*plan_, consume, context));
-    auto opened = streams::LocalExecutor::open(topology.graph, topology.on_error);
+    HW_ASSIGN(const Topology topology, push_topology(*plan_, consume, context.execution));
+    streams::LocalOptions options{.on_error = topology.on_error, .combines_updates = cache_bytes_ > 0};
+    if (uses_stream_time(*plan_)) {
+      options.partitioner = [](std::string_view key, std::int32_t count) {
+        return client::partition_of_key(as_bytes(key), count);
+      };
+      for (const auto& [alias, source] : plan_->analysis.sources)
+        options.partitions[source->topic] = source->partitions;
+      options.idle_close = idle_close_ = duration_of(context, "highwater.window.idle.close.ms", 0);
+    }
+    auto opened = streams::LocalExecutor::open_with(topology.graph, std::move(options));
     if (!opened) return invalid(opened.error().text);
     executor_ = std::make_unique<streams::LocalExecutor>(std::move(*opened));
     return {};
   }
 
   SqlResult<bool> step() override {
-    streams::Result<void> processed;
+    const std::int64_t elapsed = std::max<std::int64_t>(now_ms() - clock_, 0);
+    clock_ += elapsed;
+    streams::Result<void> processed = executor_->advance_wall_clock(Milliseconds(elapsed));
     HW_ASSIGN(const bool has_more, reader().read([&](const kafka::Received& record) {
+      if (cache_bytes_ > 0 && !flush_due_) flush_due_.emplace(flush_interval_);
+      if (idle_close_.count() > 0 && !close_due_) close_due_.emplace(idle_close_);
       processed = executor_->pipe_received(record);
       return processed && continues_;
     }));
-    if (!processed) return cluster_error("The query failed", processed.error());
-    HW_TRY(share_.update(executor_->trim_state()));
-    return has_more;
+    if (!processed) return query_error(processed.error());
+    HW_TRY(close_idle_windows());
+    HW_TRY(flush());
+    late_records_ = executor_->late_records();
+    if (sorter_) HW_TRY(reader().is_complete() ? sorter_->finish() : sorter_->check());
+    const std::size_t bytes = executor_->trim_state();
+    if (!flush_due_) flushed_bytes_ = bytes;
+    if (flush_due_ && bytes > flushed_bytes_ + cache_bytes_) flush_due_.emplace(Milliseconds(0));
+    if (share_.resize(bytes)) return has_more;
+    return invalid(
+        "The state of push queries exceeds highwater.sql.push.max.state.bytes. Use CREATE ... AS SELECT, which keeps "
+        "its state on disk.");
+  }
+
+  Milliseconds until_due() const override {
+    Milliseconds delay = kafka::Task::until_woken;
+    for (const std::optional<Deadline>& due : {flush_due_, close_due_})
+      if (due) delay = std::min(delay, std::max(due->remaining(), Milliseconds(1)));
+    return delay;
   }
 
  private:
+  // With a backlog, a task may have no records only because those of other partitions are older.
+  SqlResult<void> close_idle_windows() {
+    if (!close_due_ || !close_due_->has_passed()) return {};
+    close_due_.emplace(backlog_check);
+    HW_ASSIGN(const bool is_idle, reader().is_at_end());
+    if (!is_idle) return {};
+    const auto delay = executor_->close_idle_windows();
+    if (!delay) return query_error(delay.error());
+    close_due_.reset();
+    if (*delay) close_due_.emplace(std::min(**delay, idle_close_));
+    if (cache_bytes_ > 0) flush_due_.emplace(Milliseconds(0));
+    return {};
+  }
+
+  SqlResult<void> flush() {
+    if (!flush_due_ || !flush_due_->has_passed()) return {};
+    flush_due_.reset();
+    if (const auto flushed = executor_->flush(); !flushed) return query_error(flushed.error());
+    return {};
+  }
+
   PlanPtr plan_;
   StateShare share_;
+  std::atomic<std::uint64_t>& late_records_;
+  std::size_t cache_bytes_;  // 0: every update is sent
+  Milliseconds flush_interval_;
+  Milliseconds idle_close_{};
+  std::optional<RowSorter> sorter_;
   std::unique_ptr<streams::LocalExecutor> executor_;
+  std::int64_t clock_ = 0;             // the executor's wall clock
+  std::optional<Deadline> flush_due_;  // set while updates may be held back
+  std::optional<Deadline> close_due_;  // set while a window may close without a record; at most idle_close_ ahead
+  std::size_t flushed_bytes_ = 0;      // of the state after the last flush
   bool continues_ = true;
 };
 
@@ -112,15 +183,19 @@ SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Pro
       if (depends_on_order(plan)) inputs.back().timestamp = event_time(*source, registry);
     }
   }
+  constexpr std::string_view prefix = "consumer.";
+  kafka::Config overrides;
+  for (const auto& [name, value] : properties)
+    if (name.starts_with(prefix)) overrides[name.substr(prefix.size())] = value;
   using enum TopicReader::Mode;
-  if (is_bounded) return TopicReader::open(clients, inputs, bounded);
-  return TopicReader::open(clients, inputs, depends_on_order(plan) ? merge : follow);
+  if (is_bounded) return TopicReader::open(clients, inputs, bounded, overrides);
+  return TopicReader::open(clients, inputs, depends_on_order(plan) ? merge : follow, overrides);
 }
 
-SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, std::unique_ptr<TopicReader> reader,
-                                             const ExecutionContext& context, StateBudget& budget, RowSink& sink) {
-  auto query = std::make_unique<PushQuery>(std::move(plan), std::move(reader), budget);
-  HW_TRY(query->start(context, sink));
+SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, const std::optional<SortPlan>& sort,
+                                             std::unique_ptr<TopicReader> reader, const PushContext& context) {
+  auto query = std::make_unique<PushQuery>(std::move(plan), std::move(reader), context);
+  HW_TRY(query->start(sort, context));
   return query;
 }
 

@@ -3,18 +3,22 @@
 #pragma once
 
 #include <atomic>
-#include <cstddef>
+#include <optional>
 
-#include "services/sql/runtime/row_sink.h"
+#include "services/sql/runtime/row_sorter.h"
+#include "services/sql/runtime/settings.h"
 #include "services/sql/runtime/topic_reader.h"
 
 namespace highwater::sql {
 
-// For the state of all push queries. Beyond the limit, those that have at least the average share fail.
-struct StateBudget {
-  std::size_t limit = 0;
-  std::atomic<std::size_t> used = 0;
-  std::atomic<std::size_t> queries = 0;
+// The references must outlive the query.
+struct PushContext {
+  ExecutionContext execution;
+  const ServerSettings& settings;
+  Properties properties;
+  StateBudget& budget;
+  RowSink& sink;
+  std::atomic<std::uint64_t>& late_records;
 };
 
 // Without auto.offset.reset, a query reads tables from the beginning and streams from the end.
@@ -26,8 +30,8 @@ SqlResult<PlanPtr> plan_push_query(const Query& query, const Catalog& catalog, c
 // Fixes where the query starts. A pull query reads what the topics contain now.
 SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Properties& properties, Clients& clients,
                                                      const RegistryPtr& registry);
-// The budget and the sink must outlive the result.
-SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, std::unique_ptr<TopicReader> reader,
-                                             const ExecutionContext& context, StateBudget& budget, RowSink& sink);
+// The plan must have the current partition counts. `sort` is for a pull query with ORDER BY.
+SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, const std::optional<SortPlan>& sort,
+                                             std::unique_ptr<TopicReader> reader, const PushContext& context);
 
 }  // namespace highwater::sql

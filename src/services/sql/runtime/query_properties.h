@@ -13,6 +13,7 @@
 namespace highwater::sql {
 
 inline constexpr std::string_view streams_prefix = "ksql.streams.";
+inline constexpr std::string_view max_lag_property = "ksql.query.pull.max.allowed.offset.lag";
 
 struct PropertyRule {
   std::string_view name;
@@ -28,7 +29,9 @@ struct PropertyRule {
   SqlResult<std::string> check(std::string_view value) const;
 };
 
+// Those that the server's file may set too.
 std::span<const PropertyRule> property_rules();
+// Also finds settings of the queries' clients, and switches of ksqlDB that have only one value here.
 SqlResult<const PropertyRule*> find_property(std::string_view name);
 // Checks and stores a request's value.
 SqlResult<void> set_property(Properties& properties, std::string_view name, std::string_view value);

@@ -50,6 +50,24 @@ std::string application_id(const ServerSettings& settings, const PersistentQuery
   return settings.prefix() + "query_" + query.id + (query.id.ends_with(suffix) ? "" : suffix);
 }
 
+kafka::Config application_config(const ServerSettings& settings, const PersistentQuery& query) {
+  kafka::Config config = settings.streams;
+  if (has_own_cache(query)) config.erase("statestore.cache.max.bytes");
+  for (const auto& [name, value] : query.properties)
+    if (!name.starts_with("ksql.")) config[name] = value;
+  config["application.id"] = application_id(settings, query);
+  config["auto.offset.reset"] = "earliest";  // `latest` became start positions when the query was created
+  // A deleted sink would come back without its settings.
+  config.emplace("producer.allow.auto.create.topics", "false");
+  // Heartbeats are most of what an idle query costs.
+  const auto is_set = [&](const std::string& key) {
+    return config.contains(key) || config.contains("consumer." + key);
+  };
+  if (!is_set("heartbeat.interval.ms") && !is_set("session.timeout.ms"))
+    config["consumer.heartbeat.interval.ms"] = "3000";
+  return config;
+}
+
 QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                                  streams::ApplicationOptions options, ProcessingLog processing_log, Logger log)
     : settings_(settings),
@@ -124,9 +142,10 @@ RunningQueryPtr QuerySupervisor::running() const {
 
 QueryReport QuerySupervisor::report() const {
   const std::lock_guard lock(mutex_);
-  QueryReport report{{}, supervisor_.status(), hold_reason_, errors_, warnings_, warning_count_};
+  QueryReport report{{}, supervisor_.status(), hold_reason_, errors_, warnings_, warning_count_, late_records_};
   if (running_) {
     report.status = running_->application.status();
+    report.late_records += report.status.late;
     if (const auto time = report.status.last_progress_time) report.life.last_progress_time = WallTime{*time};
   } else if (!active_plan_ &&
              (report.life.state == supervisor::State::retrying || report.life.state == supervisor::State::failed)) {
@@ -141,24 +160,6 @@ void QuerySupervisor::warn(const std::string& text) {
   log_.warn("Query {}: {}", query_.id, text);
   add_message(warnings_, text);
   ++warning_count_;
-}
-
-kafka::Config QuerySupervisor::config_of(const PersistentQuery& query) const {
-  kafka::Config config = settings_.streams;
-  if (has_own_cache(query)) config.erase("statestore.cache.max.bytes");
-  for (const auto& [name, value] : query.properties)
-    if (!name.starts_with("ksql.")) config[name] = value;
-  config["application.id"] = application_id(settings_, query);
-  config["auto.offset.reset"] = "earliest";  // `latest` became start positions when the query was created
-  // A deleted sink would come back without its settings.
-  config.emplace("producer.allow.auto.create.topics", "false");
-  // Heartbeats are most of what an idle query costs.
-  const auto is_set = [&](const std::string& key) {
-    return config.contains(key) || config.contains("consumer." + key);
-  };
-  if (!is_set("heartbeat.interval.ms") && !is_set("session.timeout.ms"))
-    config["consumer.heartbeat.interval.ms"] = "3000";
-  return config;
 }
 
 Milliseconds QuerySupervisor::step() {
@@ -192,7 +193,9 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   options.starts_paused = query.paused;
   if (has_own_cache(query)) options.memory = nullptr;
   HW_ASSIGN(streams::Application application,
-            streams::Application::start(topology->graph, config_of(query), std::move(options)));
+            streams::Application::start(topology->graph, application_config(settings_, query), std::move(options)));
+  // Otherwise the stored result is better: it has the values that functions such as UUID() gave the result's topic.
+  if (query.is_replaced && topology->derived_table) topology->table = std::move(topology->derived_table);
   return std::make_shared<RunningQuery>(RunningQuery{query.plan, std::move(topology->table), std::move(application)});
 }
 
@@ -253,8 +256,10 @@ void QuerySupervisor::release(Lock& lock) {
   lock.unlock();
   const bool had_failed = running->application.status().state == streams::State::failed;
   const kafka::Result<void> closed = running->application.close();
-  const std::optional<std::int64_t> progress = running->application.status().last_progress_time;
+  const streams::Status last = running->application.status();
+  const std::optional<std::int64_t> progress = last.last_progress_time;
   lock.lock();
+  late_records_ += last.late;
   if (!closed && !had_failed) log_.warn("Query {} did not commit as it closed: {}", query_.id, closed.error().text);
   if (progress) supervisor_.on_progress({read_clocks().instant, WallTime{*progress}});
   supervisor_.on_stopped();
@@ -270,7 +275,7 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
   const Deadline deadline = deletion_deadline_.value_or(Deadline(deletion_limit));
   deletion_deadline_ = deadline;
   lock.unlock();
-  const kafka::Config config = config_of(query);
+  const kafka::Config config = application_config(settings_, query);
   if (const auto removed = is_first ? streams::Application::delete_local_state(config) : kafka::Result<void>();
       !removed)
     log_.warn("Cannot delete the local state of query {}: {}", query.id, removed.error().text);

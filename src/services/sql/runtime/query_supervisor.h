@@ -20,6 +20,7 @@ namespace highwater::sql {
 
 // Names the query's group, internal topics and state directory.
 std::string application_id(const ServerSettings& settings, const PersistentQuery& query);
+kafka::Config application_config(const ServerSettings& settings, const PersistentQuery& query);
 
 struct RunningQuery {
   PlanPtr plan;
@@ -41,6 +42,7 @@ struct QueryReport {
   std::deque<QueryMessage> errors;    // the last ten
   std::deque<QueryMessage> warnings;  // the last ten
   std::uint64_t warning_count = 0;
+  std::uint64_t late_records = 0;  // over all restarts
 };
 
 class QuerySupervisor {
@@ -82,7 +84,6 @@ class QuerySupervisor {
 
   kafka::Result<RunningQueryPtr> open(const PersistentQuery& query);
   void warn(const std::string& text);
-  kafka::Config config_of(const PersistentQuery& query) const;
 
   const ServerSettings& settings_;
   streams::ApplicationOptions options_;
@@ -100,6 +101,7 @@ class QuerySupervisor {
   std::deque<QueryMessage> errors_;
   std::deque<QueryMessage> warnings_;
   std::uint64_t warning_count_ = 0;
+  std::uint64_t late_records_ = 0;             // of the applications that have closed
   std::optional<Deadline> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
   bool is_stopping_ = false;

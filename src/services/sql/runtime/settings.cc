@@ -58,6 +58,8 @@ void read_streams(Settings& file, ServerSettings& settings) {
     if (const auto value = file.find(prefix + key)) config[key] = *value;
   settings.cache_bytes = read_size(file, prefix + "statestore.cache.max.bytes",
                                    file.integer(prefix + "cache.max.bytes.buffering", 64 << 20, 0, max_bytes));
+  if (file.find(prefix + "statestore.cache.max.bytes") || file.find(prefix + "cache.max.bytes.buffering"))
+    settings.push_cache_bytes = settings.cache_bytes;
   settings.block_cache_bytes = read_size(file, prefix + "rocksdb.block.cache.bytes", 64 << 20, 1 << 20);
   config["statestore.cache.max.bytes"] = std::to_string(settings.cache_bytes);
   config["state.dir"] = file.text(prefix + "state.dir", "highwater-sql-state");

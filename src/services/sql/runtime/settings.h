@@ -30,6 +30,7 @@ struct ServerSettings {
   Properties query_defaults;  // those of property_rules() that the file sets
   std::int32_t command_replicas = -1;
   std::size_t cache_bytes = 0;
+  std::size_t push_cache_bytes = 0;  // cache_bytes if the file sets it
   std::size_t block_cache_bytes = 0;
   kafka::Milliseconds first_retry{};
   kafka::Milliseconds last_retry{};

@@ -22,9 +22,9 @@ SqlResult<void> checked(const kafka::Result<T>& result) {
 
 }  // namespace
 
-SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, const std::vector<Input>& inputs,
-                                                          Mode mode) {
-  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
+SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, const std::vector<Input>& inputs, Mode mode,
+                                                          const kafka::Config& overrides) {
+  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer(overrides));
   std::unique_ptr<TopicReader> reader(new TopicReader(std::move(consumer), mode));
   reader->consumer_.on_topic_event([self = reader.get()](const auto& event) { return self->on_topic_event(event); });
   for (const Input& input : inputs)
@@ -78,7 +78,8 @@ SqlResult<void> TopicReader::add_partitions() {
     }
   }
   HW_TRY(assign_queues());
-  return refresh_ends();
+  HW_TRY(refresh_ends());
+  return {};
 }
 
 // A result has no place for a warning, so a gap ends the query.
@@ -139,16 +140,23 @@ SqlResult<bool> TopicReader::fetch() {
   return true;
 }
 
-SqlResult<void> TopicReader::refresh_ends() {
+// Returns whether the brokers have answered.
+SqlResult<bool> TopicReader::refresh_ends() {
   auto ends = consumer_.offsets_for(consumer_.assignment(), kafka::latest);
-  if (!ends && ends.error().kind != kafka::Error::Kind::refused) return {};  // the next read tries again
+  if (!ends && ends.error().kind != kafka::Error::Kind::refused) return false;  // the next read tries again
   HW_TRY(checked(ends));
   for (std::size_t index = 0; index < queues_.size(); ++index) {
     Queue& queue = queues_[index];
     queue.end = std::max((*ends)[queue.partition], queue.fetched);
     if (queue.records.empty()) classify(index);
   }
-  return {};
+  return true;
+}
+
+SqlResult<bool> TopicReader::is_at_end() {
+  if (!is_caught_up()) return false;
+  HW_ASSIGN(const bool is_known, refresh_ends());
+  return is_known && is_caught_up();
 }
 
 SqlResult<bool> TopicReader::read(const std::function<bool(const kafka::Received&)>& visit) {

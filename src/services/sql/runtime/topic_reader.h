@@ -27,14 +27,17 @@ class TopicReader {
   };
 
   // Of records with equal timestamps, those of an earlier input come first.
-  static SqlResult<std::unique_ptr<TopicReader>> open(Clients& clients, const std::vector<Input>& inputs, Mode mode);
+  static SqlResult<std::unique_ptr<TopicReader>> open(Clients& clients, const std::vector<Input>& inputs, Mode mode,
+                                                      const kafka::Config& overrides = {});
   TopicReader(const TopicReader&) = delete;
   TopicReader& operator=(const TopicReader&) = delete;
 
   // Visits the records that have arrived, until `visit` returns false. Returns whether to call it again before `ready`.
   SqlResult<bool> read(const std::function<bool(const kafka::Received&)>& visit);
   void on_ready(std::function<void()> ready) { consumer_.on_ready(std::move(ready)); }
-  bool is_complete() const { return mode_ == Mode::bounded && behind_.empty() && fronts_.empty(); }
+  // Asks the brokers whether it has passed on all records. False if they do not answer.
+  SqlResult<bool> is_at_end();
+  bool is_complete() const { return mode_ == Mode::bounded && is_caught_up(); }
 
  private:
   struct Queue {
@@ -56,7 +59,8 @@ class TopicReader {
   SqlResult<void> add_partitions();
   kafka::Result<void> on_topic_event(const kafka::TopicEvent& event);
   SqlResult<bool> fetch();
-  SqlResult<void> refresh_ends();
+  SqlResult<bool> refresh_ends();
+  bool is_caught_up() const { return behind_.empty() && fronts_.empty(); }
   void classify(std::size_t index);
 
   kafka::Consumer consumer_;
@@ -76,6 +80,8 @@ class StreamedQuery {
 
   // Returns as TopicReader::read().
   virtual SqlResult<bool> step() = 0;
+  // When to call step() again even without a record.
+  virtual kafka::Milliseconds until_due() const { return kafka::Task::until_woken; }
   TopicReader& reader() { return *reader_; }
 
  private:

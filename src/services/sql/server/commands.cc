@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "services/sql/runtime/processing_guarantee.h"
 #include "services/sql/runtime/query_properties.h"
 #include "services/sql/server/statements.h"
 
@@ -154,6 +155,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     submission.command.user = session.owner_name();
     const std::string& id = submission.command.query_id;
     if (id.empty()) return submission;
+    HW_TRY(choose_guarantee(submission.command, engine, backend.settings, backend.context.log()));
     HW_ASSIGN(submission.command.grants, backend.owners.record(*session.user, copy.queries().at(id)));
     if (!engine.queries().contains(id)) {
       HW_ASSIGN(submission.start_offsets, start_offsets(*session.clients, copy.queries().at(id)));

@@ -1,8 +1,11 @@
-// States and counters are those of this server's share of a query.
+// SHOW, DESCRIBE and EXPLAIN for types, sources and queries.
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "services/sql/runtime/processing_guarantee.h"
+#include "services/sql/server/query_status.h"
 #include "services/sql/server/statements.h"
 
 namespace highwater::sql {
@@ -38,27 +41,27 @@ Json window_json(const std::optional<SourceWindow>& window) { return window ? Js
 
 bool has_sink(const PersistentQuery& query) { return query.target && !query.target->read_only; }
 
-QueryReport report_of(const Session& session, const PersistentQuery& query) {
-  return query.target && !query.id.empty() ? session.backend.queries.report(query) : QueryReport();
-}
-
 Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
-Json query_summary(const Session& session, const PersistentQuery& query) {
-  const std::string state(state_name(query, report_of(session, query)));
+Json query_summary(const PersistentQuery& query, const QueryStatus& status) {
+  Json counts = Json::object();
+  for (const auto& [host, state] : status.hosts)
+    counts.set(state, std::as_const(counts)[state].as_int().value_or(0) + 1);
   return Json::object({{"queryString", query.statement},
                        {"sinks", has_sink(query) ? Json::array({query.target->name}) : Json::array()},
                        {"sinkKafkaTopics", has_sink(query) ? Json::array({query.target->topic}) : Json::array()},
                        {"id", query.id},
-                       {"statusCount", Json::object({{state, 1}})},
+                       {"statusCount", counts},
                        {"queryType", query.target ? "PERSISTENT" : "PUSH"},
                        {"creator", text_or_null(query.creator)},
-                       {"state", state}});
+                       {"state", status.state}});
 }
 
-Json tasks_json(const streams::Status& status) {
+// Of this server.
+Json tasks_json(const Session& session, const PersistentQuery& query) {
   Json tasks = Json::array();
-  for (const streams::TaskStatus& task : status.tasks) {
+  if (!query.target || query.id.empty()) return tasks;
+  for (const streams::TaskStatus& task : session.backend.queries.report(query).status.tasks) {
     if (task.role == streams::TaskStatus::Role::standby) continue;
     Json offsets = Json::array();
     for (const streams::InputStatus& input : task.inputs) {
@@ -80,24 +83,26 @@ SqlResult<std::string> topology_text(const PersistentQuery& query, const Registr
   return description->text();
 }
 
-void add_health(const PersistentQuery& query, const QueryReport& report, Json& json) {
-  const auto time_json = [](const std::optional<WallTime>& time) { return time ? Json(time->ms) : Json(); };
-  json.add("phase", query.target && !query.id.empty() ? Json(phase_name(report)) : Json());
-  json.add("holdReason", text_or_null(report.hold_reason));
-  json.add("lastError", text_or_null(report.life.last_error));
-  json.add("lastErrorTime", time_json(report.life.last_error_time));
-  json.add("lastProgressTime", time_json(report.life.last_progress_time));
+void add_health(const QueryStatus& status, Json& json) {
+  Json& hosts = json.add("ksqlHostQueryStatus", Json::object());
+  for (const auto& [host, state] : status.hosts) hosts.add(host, state);
+  json.add("state", text_or_null(status.state));
+  json.add("phase", text_or_null(status.phase));
+  json.add("holdReason", text_or_null(status.hold_reason));
+  json.add("lastError", status.last_error ? Json(status.last_error->text) : Json());
+  json.add("lastErrorTime", status.last_error ? Json(status.last_error->time_ms) : Json());
+  json.add("lastProgressTime", status.last_progress_time ? Json(*status.last_progress_time) : Json());
+  json.add("lateRecords", status.state.empty() ? Json() : Json(status.late_records));
   Json& errors = json.add("queryErrors", Json::array());
-  for (const QueryMessage& error : report.errors)
-    errors.push(Json::object({{"timestamp", error.time_ms}, {"errorMessage", error.text}, {"type", "UNKNOWN"}}));
+  for (const auto& [time, text, host] : status.errors)
+    errors.push(Json::object({{"timestamp", time}, {"errorMessage", text}, {"type", "UNKNOWN"}, {"host", host}}));
   Json& warnings = json.add("queryWarnings", Json::array());
-  for (const QueryMessage& warning : report.warnings)
-    warnings.push(Json::object({{"timestamp", warning.time_ms}, {"message", warning.text}}));
+  for (const auto& [time, text, host] : status.warnings)
+    warnings.push(Json::object({{"timestamp", time}, {"message", text}, {"host", host}}));
 }
 
-SqlResult<Json> query_description(const Session& session, const PersistentQuery& query) {
+SqlResult<Json> query_description(const Session& session, const PersistentQuery& query, const QueryStatus& status) {
   const ServerSettings& settings = session.backend.settings;
-  const QueryReport report = report_of(session, query);
   const bool is_running = !query.id.empty();
   HW_ASSIGN(const std::string topology, topology_text(query, session.registry));
   Json json = Json::object({{"id", query.id},
@@ -109,16 +114,14 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"executionPlan", query.plan->text()},
                             {"queryType", query.target ? "PERSISTENT" : "PUSH"},
                             {"creator", text_or_null(query.creator)},
-                            {"state", is_running ? Json(state_name(query, report)) : Json()},
                             {"consumerGroupId", is_running && query.target ? application_id(settings, query) : ""},
-                            {"tasksMetadata", tasks_json(report.status)}});
-  Json& hosts = json.add("ksqlHostQueryStatus", Json::object());
-  if (is_running) hosts.add(settings.url.substr(settings.url.find("://") + 3), state_name(query, report));
+                            {"tasksMetadata", tasks_json(session, query)}});
+  json.add("processingGuarantee", is_running && query.target ? Json(guarantee_of(query, settings)) : Json());
   Json& sources = json.add("sources", Json::array());
   for (const auto& [alias, source] : query.plan->analysis.sources) sources.push(source->name);
   Json& properties = json.add("overriddenProperties", Json::object());
   for (const auto& [name, value] : query.properties) properties.add(name, value);
-  add_health(query, report, json);
+  add_health(status, json);
   return json;
 }
 
@@ -144,7 +147,7 @@ Json offset_summary(const Session& session, const PersistentQuery& query) {
   return Json::object({{"groupId", group}, {"topicSummaries", topics}});
 }
 
-void add_queries(const Session& session, const Source& source, bool extended, Json& json) {
+void add_queries(const Session& session, StatusCollector& statuses, const Source& source, bool extended, Json& json) {
   Json readers = Json::array();
   Json writers = Json::array();
   Json offsets = Json::array();
@@ -154,13 +157,13 @@ void add_queries(const Session& session, const Source& source, bool extended, Js
   for (const auto& [id, query] : session.engine().queries()) {
     const bool writes = query.target->name == source.name;
     if (!query.uses(source.name) || !session.rights().to_describe(query)) continue;
-    (writes ? writers : readers).push(query_summary(session, query));
+    const QueryStatus status = statuses.of(query);
+    (writes ? writers : readers).push(query_summary(query, status));
     if (!writes) dependents.push(query.target->name);
     if (!writes || !extended) continue;
     offsets.push(offset_summary(session, query));
-    const streams::Status status = report_of(session, query).status;
     produced += status.produced;
-    errors += status.errors;
+    errors += status.failed;
   }
   json.add("statistics", offsets.size() > 0 ? fmt::format("total-messages: {}", produced) : "");
   json.add("errorStats", offsets.size() > 0 ? fmt::format("failed-messages: {}", errors) : "");
@@ -183,7 +186,7 @@ std::string visible_statement(const Session& session, const Source& source) {
   return is_visible(query.from) && std::ranges::all_of(query.joins, is_visible, &Join::right) ? source.statement : "";
 }
 
-Json source_description(const Session& session, const Source& source, bool extended) {
+Json source_description(const Session& session, StatusCollector& statuses, const Source& source, bool extended) {
   TopicSettings topic{0, 0};
   if (extended) {
     ClusterEnvironment environment(session.clients->admin(), nullptr);
@@ -204,7 +207,7 @@ Json source_description(const Session& session, const Source& source, bool exten
                             {"statement", visible_statement(session, source)},
                             {"clusterStatistics", Json::array()},
                             {"clusterErrorStats", Json::array()}});
-  add_queries(session, source, extended, json);
+  add_queries(session, statuses, source, extended, json);
   return json;
 }
 
@@ -220,11 +223,13 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
   std::vector<PersistentQuery> queries;
   for (const auto& [id, query] : session.engine().queries()) queries.push_back(query);
   for (const OpenQueryPtr& push : session.backend.open_queries.push_queries()) queries.push_back(push->query);
+  StatusCollector statuses(session);
   Json list = Json::array();
   for (const PersistentQuery& query : queries) {
     HW_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
     if (!is_visible) continue;
-    HW_ASSIGN(Json item, statement.extended ? query_description(session, query) : query_summary(session, query));
+    const QueryStatus status = statuses.of(query);
+    HW_ASSIGN(Json item, statement.extended ? query_description(session, query, status) : query_summary(query, status));
     HW_TRY(session.append(list, std::move(item)));
   }
   if (statement.extended) return list_entity("query_descriptions", statement, "queryDescriptions", std::move(list));
@@ -233,16 +238,18 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
 
 SqlResult<Json> describe_source(Session& session, const Statement& statement) {
   HW_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
+  StatusCollector statuses(session);
   return list_entity("sourceDescription", statement, "sourceDescription",
-                     source_description(session, *source, statement.extended));
+                     source_description(session, statuses, *source, statement.extended));
 }
 
 SqlResult<Json> describe_sources(Session& session, const Statement& statement) {
   HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
+  StatusCollector statuses(session);
   Json list = Json::array();
   for (const SourcePtr& source : sources)
     if (source->kind == statement.source_kind)
-      HW_TRY(session.append(list, source_description(session, *source, statement.extended)));
+      HW_TRY(session.append(list, source_description(session, statuses, *source, statement.extended)));
   return list_entity("source_descriptions", statement, "sourceDescriptions", std::move(list));
 }
 
@@ -251,17 +258,20 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
   const OpenQueryPtr push = session.backend.open_queries.find(statement.name);
   const bool is_push = push && push->query.plan;
   if (!is_push) HW_TRY(session.rights().check_names(statement));
+  ClusterEnvironment environment(session.clients->admin(), session.registry);
   if (is_push) {
     query = push->query;
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {
     query.statement = statement.inner->text;
-    HW_ASSIGN(query.plan, plan_push_query(*statement.inner->query, session.engine().catalog(), session.properties()));
+    const Catalog& catalog = session.engine().catalog();
+    HW_ASSIGN(const PartitionCounts counts, changed_partitions(*statement.inner->query, catalog, environment));
+    HW_ASSIGN(query.plan,
+              plan_push_query(*statement.inner->query, with_partitions(catalog, counts), session.properties()));
   } else {
-    ClusterEnvironment environment(session.clients->admin(), session.registry);
     HW_ASSIGN(query, session.engine().explain(statement, session.properties(), environment));
   }
   HW_TRY(session.rights().to_describe(query));
-  HW_ASSIGN(Json description, query_description(session, query));
+  HW_ASSIGN(Json description, query_description(session, query, StatusCollector(session, query.id).of(query)));
   return list_entity("queryDescription", statement, "queryDescription", std::move(description));
 }
 

@@ -146,7 +146,10 @@ SqlResult<Json> show_properties(Session& session, const Statement& statement) {
       Json::array({Json::object({{"name", "ksql.service.id"}, {"scope", "KSQL"}, {"value", settings.service_id}})});
   Json overwritten = Json::array();
   Json defaults = Json::array();
-  for (const PropertyRule& rule : property_rules()) {
+  std::vector<PropertyRule> rules(property_rules().begin(), property_rules().end());
+  for (const auto& [name, value] : values)
+    if (std::ranges::count(rules, name, &PropertyRule::name) == 0) rules.push_back({.name = name});
+  for (const PropertyRule& rule : rules) {
     const std::string value = property_or(values, rule.name, rule.fallback);
     list.push(
         Json::object({{"name", rule.full_name()}, {"scope", "KSQL"}, {"value", value.empty() ? Json() : Json(value)}}));

@@ -23,6 +23,7 @@ struct OpenQuery {
   std::string owner;  // User::principal()
   http::ExchangePtr exchange;
   std::atomic<bool> is_closed = false;
+  std::atomic<std::uint64_t> late_records = 0;
 
   void close();
   // Calls `wake` after close(), and when the exchange closes.

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <functional>
 
+#include "foundation/base/whole_number.h"
 #include "foundation/crypto/secrets.h"
 #include "services/sql/runtime/pull_query.h"
 #include "services/sql/runtime/query_properties.h"
@@ -85,6 +86,9 @@ class QueryRequest {
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
     if (open_->is_pull) HW_TRY(check_pull(*source));
+    if (open_->is_pull && !query.order_by.empty()) {
+      HW_ASSIGN(sort_, plan_sort(query, catalog()));
+    }
     if (open_->is_pull && source->kind == SourceKind::table) return pull(*source);
     if (is_forwarded()) return invalid("Only pull queries on tables are forwarded.");
     return push();
@@ -93,6 +97,16 @@ class QueryRequest {
  private:
   const Catalog& catalog() const { return session_.engine().catalog(); }
   bool is_forwarded() const { return format_.items == ResultFormat::Items::internal; }
+
+  const Query& planned_query() const { return sort_ ? sort_->query : *statement_.query; }
+
+  // Without those that only ORDER BY needs.
+  SqlResult<Columns> result_columns(Columns planned) const {
+    if (!sort_) return planned;
+    HW_TRY(sort_->check_types(planned));
+    if (!is_forwarded()) planned.resize(sort_->width);
+    return planned;
+  }
 
   SqlResult<void> check_pull(const Source& source) const {
     for (const char* name : {"ksql.pull.queries.enable", "ksql.query.pull.stream.enabled"}) {
@@ -135,26 +149,37 @@ class QueryRequest {
                    [&](ResultWriter& writer) { return print_topic(session_, statement_, writer); });
   }
 
+  SqlResult<PlanPtr> plan_push() const {
+    const Query& query = planned_query();
+    if (query.joins.empty() && !query.window) return plan_push_query(query, catalog(), properties_);
+    ClusterEnvironment environment(session_.clients->admin(), nullptr);
+    HW_ASSIGN(const PartitionCounts counts, changed_partitions(query, catalog(), environment));
+    return plan_push_query(query, with_partitions(catalog(), counts), properties_);
+  }
+
   SqlResult<void> push() {
-    HW_ASSIGN(const PlanPtr plan, plan_push_query(*statement_.query, catalog(), properties_));
+    HW_ASSIGN(const PlanPtr plan, plan_push());
+    HW_ASSIGN(Columns columns, result_columns(plan->columns));
     HW_TRY(session_.rights().to_read(*plan));
     if (!open_->is_pull) open_->query.plan = plan;
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
-      Columns columns = plan->columns;
       for (Column& column : columns) column.role = ColumnRole::value;
       HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, key_column_header(*plan)));
-      const ExecutionContext context{registry, backend_.processing_log.for_query(open_->query.id)};
-      return start_push_query(plan, std::move(reader), context, backend_.push_state, writer);
+      const ExecutionContext execution{registry, backend_.processing_log.for_query(open_->query.id)};
+      return start_push_query(
+          plan, sort_, std::move(reader),
+          {execution, backend_.settings, properties_, backend_.push_state, writer, open_->late_records});
     });
   }
 
   SqlResult<void> pull(const Source& table) {
     const ScanPolicy policy{is_enabled(properties_, "ksql.query.pull.table.scan.enabled"),
                             is_enabled(properties_, "ksql.query.pull.range.scan.enabled")};
-    HW_ASSIGN(const PullPlan plan, plan_pull_query(*statement_.query, catalog(), policy));
+    HW_ASSIGN(const PullPlan plan, plan_pull_query(planned_query(), catalog(), policy));
+    HW_ASSIGN(const Columns columns, result_columns(plan.columns));
     const PersistentQuery* source = session_.engine().query_of(table.name);
     if (source == nullptr) {
       return invalid(
@@ -163,24 +188,35 @@ class QueryRequest {
                       quote_identifier(table.name)),
           statement_.query->from.position);
     }
-    return respond("PULL", statement_.query->limit, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
+    const auto limit = sort_ && is_forwarded() ? std::nullopt : statement_.query->limit;
+    return respond("PULL", limit, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const PullQuery query{plan, *source, is_enabled(properties_, "ksql.query.pull.enable.standby.reads"),
+                            whole_number<std::int64_t>(property_or(properties_, max_lag_property, "")),
                             backend_.processing_log.for_query(open_->query.id)};
-      HW_TRY(writer.start(plan.columns, ResultWriter::Delivery::buffered));
-      if (is_forwarded()) {
-        HW_TRY(pull_locally(query, writer));
-        return nullptr;
-      }
-      const Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
-      HW_TRY(run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, writer));
+      HW_TRY(writer.start(columns, ResultWriter::Delivery::buffered));
+      HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
       return nullptr;
     });
   }
 
+  SqlResult<void> read_sorted(const PullQuery& query, const SortPlan& sort, RowSink& sink) const {
+    using enum RowSorter::Output;
+    RowSorter sorter(sort, is_forwarded() ? candidates : result, backend_.push_state, sink);
+    HW_TRY(read_table(query, sorter));
+    return sorter.finish();
+  }
+
+  SqlResult<void> read_table(const PullQuery& query, RowSink& sink) const {
+    if (is_forwarded()) return pull_locally(query, sink);
+    const Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
+    return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
+  }
+
   Json forwarded_body(const PullQuery& query) const {
-    const Json properties = Json::object({{"ksql.variable.substitution.enable", false},
-                                          {"ksql.query.pull.table.scan.enabled", true},
-                                          {"ksql.query.pull.enable.standby.reads", query.reads_standbys}});
+    Json properties = Json::object({{"ksql.variable.substitution.enable", false},
+                                    {"ksql.query.pull.table.scan.enabled", true},
+                                    {"ksql.query.pull.enable.standby.reads", query.reads_standbys}});
+    if (query.max_lag) properties.add(std::string(max_lag_property), *query.max_lag);
     return Json::object({{"sql", statement_.text},
                          {"properties", properties},
                          {"commandSequenceNumber", session_.state->sequence},
@@ -188,14 +224,16 @@ class QueryRequest {
                          {"schema", schema_text(query.plan.columns)}});
   }
 
-  SqlResult<void> pull_locally(const PullQuery& query, ResultWriter& writer) const {
+  SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
     if (body_["application"].text() != application_id(backend_.settings, query.source) ||
         body_["schema"].text() != schema_text(query.plan.columns))
       return unavailable("This server has another definition of the table.");
+    using enum Search;
+    const Search search = body_.contains(partitions_member(other_partitions)) ? other_partitions : expected_partition;
     PartitionSet partitions;
-    for (const Json& item : body_["partitions"].items())
+    for (const Json& item : body_[partitions_member(search)].items())
       partitions.insert(static_cast<std::int32_t>(item.as_int().value_or(-1)));
-    return run_local_pull_query(query, backend_.queries, partitions, writer);
+    return run_local_pull_query(query, backend_.queries, partitions, search, sink);
   }
 
   Session& session_;
@@ -204,6 +242,7 @@ class QueryRequest {
   const Json& body_;
   ResultFormat format_;
   Properties properties_;
+  std::optional<SortPlan> sort_;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 

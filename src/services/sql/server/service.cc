@@ -9,6 +9,7 @@
 #include "services/sql/server/headless.h"
 #include "services/sql/server/inserts.h"
 #include "services/sql/server/queries.h"
+#include "services/sql/server/query_status.h"
 #include "services/sql/server/statements.h"
 
 namespace highwater::sql {
@@ -51,6 +52,7 @@ class SqlService final : public services::Service {
     backend_.owners.start(backend_.queries, [this] { return has_applied_file(); });
     backend_.commands.start();
     if (headless_) headless_->start();
+    backend_.servers.start();
     return {};
   }
 
@@ -76,6 +78,7 @@ class SqlService final : public services::Service {
     if (headless_) headless_->stop();
     backend_.owners.stop();
     backend_.queries.stop();
+    backend_.servers.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
     backend_.streamed_results.stop();
   }
@@ -105,6 +108,9 @@ class SqlService final : public services::Service {
       router.add_async("POST", path, [this](const ExchangePtr& it) { run_query(backend_, it); }, on_thread);
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
+    router.add_async(
+        "POST", query_reports_path, [this](const ExchangePtr& it) { it->respond(report_queries(backend_, it)); },
+        on_thread);
     router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); });
     router.add("GET", "/status", [this](const Request& request) { return statuses(request); });
     router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request); });

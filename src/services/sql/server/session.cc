@@ -66,6 +66,7 @@ Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, se
       commands(settings, context.log()),
       owners(context, settings, commands, registry),
       queries(settings, commands, processing_log, context.log()),
+      servers(settings, context.log()),
       open_queries(settings),
       push_state{settings.push_state_bytes} {}
 

@@ -4,6 +4,7 @@
 #include "services/sql/runtime/command_log.h"
 #include "services/sql/runtime/persistent_queries.h"
 #include "services/sql/runtime/push_query.h"
+#include "services/sql/runtime/server_group.h"
 #include "services/sql/server/open_queries.h"
 #include "services/sql/server/owners.h"
 #include "services/sql/server/registry_access.h"
@@ -27,6 +28,7 @@ struct Backend {
   CommandLog commands;
   Owners owners;
   PersistentQueries queries;
+  ServerGroup servers;
   OpenQueries open_queries;
   StateBudget push_state;
   StreamedResults streamed_results{settings.runtime};

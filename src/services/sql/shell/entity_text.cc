@@ -146,6 +146,8 @@ std::string query_text(const Json& query) {
                        {"Phase", "phase"},
                        {"Held because", "holdReason"},
                        {"Last progress", "lastProgressTime"},
+                       {"Guarantee", "processingGuarantee"},
+                       {"Late records", "lateRecords"},
                        {"Last error", "lastError"},
                        {"Creator", "creator"},
                        {"Sources", "sources"},

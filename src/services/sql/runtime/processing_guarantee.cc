@@ -1,0 +1,56 @@
+#include "services/sql/runtime/processing_guarantee.h"
+
+#include "services/sql/runtime/cluster.h"
+#include "services/sql/runtime/query_supervisor.h"
+#include "streams/runtime/settings.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr const char* guarantee_key = "processing.guarantee";
+constexpr const char* exactly_once = "exactly_once_v2";
+
+// Begins as a worker does, so it also finds settings that contradict transactions.
+kafka::Result<void> try_transactions(const PersistentQuery& query, const ServerSettings& settings) {
+  kafka::Config config = application_config(settings, query);
+  config[guarantee_key] = exactly_once;
+  HW_ASSIGN(streams::Settings read, streams::Settings::read(config));
+  read.producer["transactional.id"] = read.application_id + "-probe";
+  read.producer["max.block.ms"] = "15000";
+  HW_ASSIGN(kafka::Producer producer, kafka::Producer::open(read.producer, settings.runtime));
+  return producer.init_transactions();
+}
+
+}  // namespace
+
+SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const ServerSettings& settings,
+                                 const Logger& log) {
+  if (command.query_id.empty() || command.properties.contains(guarantee_key)) return {};
+  if (const auto replaced = engine.queries().find(command.query_id); replaced != engine.queries().end()) {
+    const PersistentQuery& running = replaced->second;
+    if (running.plan->aggregates_table() && running.properties.contains(guarantee_key))
+      command.properties[guarantee_key] = running.properties.at(guarantee_key);
+    return {};
+  }
+  if (settings.query_defaults.contains(guarantee_key)) return {};
+  Engine changed = engine;
+  HW_TRY(changed.apply(command));
+  const PersistentQuery& query = changed.queries().at(command.query_id);
+  if (!query.plan->aggregates_table()) return {};
+  const kafka::Result<void> tried = try_transactions(query, settings);
+  if (tried) {
+    command.properties[guarantee_key] = exactly_once;
+    return {};
+  }
+  const auto error = cluster_error("Cannot find out whether the query can use transactions", tried.error());
+  if (error.error().kind == ErrorKind::unavailable) return error;
+  log.warn("Query {} cannot be exactly-once, so a crash may leave its totals wrong: {}", query.id, tried.error().text);
+  return {};
+}
+
+std::string guarantee_of(const PersistentQuery& query, const ServerSettings& settings) {
+  return property_or(query.properties, guarantee_key,
+                     property_or(settings.query_defaults, guarantee_key, "at_least_once"));
+}
+
+}  // namespace highwater::sql

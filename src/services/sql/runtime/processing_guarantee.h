@@ -1,0 +1,18 @@
+// The processing guarantee of a query. Repeating the changes of a table leaves its aggregates wrong for good, so a new
+// query that aggregates one is exactly-once unless someone has chosen.
+#pragma once
+
+#include "services/sql/engine/engine.h"
+#include "services/sql/runtime/settings.h"
+
+namespace highwater::sql {
+
+// Stores the choice in the command, so that all servers agree. `engine` is the state before the command. May ask the
+// cluster whether the server may use transactions.
+SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const ServerSettings& settings,
+                                 const Logger& log);
+
+// On this server: at_least_once or exactly_once_v2.
+std::string guarantee_of(const PersistentQuery& query, const ServerSettings& settings);
+
+}  // namespace highwater::sql

@@ -1,0 +1,42 @@
+// Holds the rows of a pull query with ORDER BY until all have arrived. With LIMIT, it keeps only that many. For one
+// thread.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "services/sql/pull/sort_plan.h"
+#include "services/sql/runtime/row_sink.h"
+#include "services/sql/runtime/state_budget.h"
+
+namespace highwater::sql {
+
+class RowSorter final : public RowSink {
+ public:
+  // Another server gets candidates: rows with all columns that include the first LIMIT ones, in any order.
+  enum class Output : std::uint8_t { result, candidates };
+
+  // The budget and the sink must outlive the object.
+  RowSorter(SortPlan plan, Output output, StateBudget& budget, RowSink& sink)
+      : plan_(std::move(plan)), output_(output), share_(budget), sink_(sink) {}
+
+  bool add(const PushedRow& row) override;
+  bool tick() override { return !error_ && sink_.tick(); }
+  // Fails if add() has refused a row for lack of memory.
+  SqlResult<void> check() const;
+  // Passes the rows on.
+  SqlResult<void> finish();
+
+ private:
+  bool pass_on();
+
+  SortPlan plan_;
+  Output output_;
+  StateShare share_;
+  RowSink& sink_;
+  std::vector<Row> rows_;  // a heap with the last row in order on top
+  std::size_t bytes_ = 0;  // of rows_
+  std::optional<Error> error_;
+};
+
+}  // namespace highwater::sql

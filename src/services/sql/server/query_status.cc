@@ -1,0 +1,143 @@
+#include "services/sql/server/query_status.h"
+
+#include <algorithm>
+#include <array>
+#include <future>
+#include <utility>
+
+#include "services/sql/server/errors.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr std::size_t max_messages = 10;
+constexpr std::int64_t peer_timeout_ms = 5'000;
+// From best to worst. A query is not yet paused while one server runs it.
+constexpr std::array<std::string_view, 3> states = {"RUNNING", "PAUSED", "ERROR"};
+constexpr std::array<std::string_view, 7> phases = {"PAUSED",   "RUNNING",  "RESTORING", "REBALANCING",
+                                                    "STARTING", "RETRYING", "FAILED"};
+
+std::string host_of(const std::string& url) {
+  const std::size_t scheme_end = url.find("://");
+  return scheme_end == std::string::npos ? url : url.substr(scheme_end + 3);
+}
+
+Json messages_json(const std::deque<QueryMessage>& messages) {
+  Json list = Json::array();
+  for (const auto& [time, text] : messages) list.push(Json::object({{"time", time}, {"text", text}}));
+  return list;
+}
+
+Json report_json(const PersistentQuery& query, const QueryReport& report) {
+  const auto time_json = [](const std::optional<WallTime>& time) { return time ? Json(time->ms) : Json(); };
+  return Json::object({{"state", state_name(query, report)},
+                       {"phase", phase_name(report)},
+                       {"holdReason", report.hold_reason},
+                       {"lastError", report.life.last_error},
+                       {"lastErrorTime", time_json(report.life.last_error_time)},
+                       {"lastProgressTime", time_json(report.life.last_progress_time)},
+                       {"errors", messages_json(report.errors)},
+                       {"warnings", messages_json(report.warnings)},
+                       {"late", report.late_records},
+                       {"produced", report.status.produced},
+                       {"failed", report.status.errors}});
+}
+
+void keep_worse(std::string& kept, const std::string& other, std::span<const std::string_view> order) {
+  if (kept.empty() || std::ranges::find(order, other) > std::ranges::find(order, kept)) kept = other;
+}
+
+void add_messages(std::vector<HostMessage>& kept, const Json& list, const std::string& host) {
+  for (const Json& item : list.items()) kept.push_back({item["time"].as_int().value_or(0), item["text"].text(), host});
+  std::ranges::stable_sort(kept, {}, &HostMessage::time_ms);
+  if (kept.size() > max_messages) kept.erase(kept.begin(), kept.end() - max_messages);
+}
+
+void add_last_error(QueryStatus& status, const Json& report, const std::string& host) {
+  const HostMessage error{report["lastErrorTime"].as_int().value_or(0), report["lastError"].text(), host};
+  const auto rank = [&](const HostMessage& message) {
+    return std::pair(status.hosts.at(message.host) == "ERROR", message.time_ms);
+  };
+  if (!error.text.empty() && (!status.last_error || rank(error) > rank(*status.last_error))) status.last_error = error;
+}
+
+void add_report(QueryStatus& status, const Json& report, const std::string& host) {
+  const auto count = [&](std::string_view name) {
+    return static_cast<std::uint64_t>(report[name].as_int().value_or(0));
+  };
+  status.hosts[host] = report["state"].text();
+  keep_worse(status.state, report["state"].text(), states);
+  keep_worse(status.phase, report["phase"].text(), phases);
+  if (status.hold_reason.empty()) status.hold_reason = report["holdReason"].text();
+  add_last_error(status, report, host);
+  if (const auto time = report["lastProgressTime"].as_int(); time > status.last_progress_time)
+    status.last_progress_time = time;
+  add_messages(status.errors, report["errors"], host);
+  add_messages(status.warnings, report["warnings"], host);
+  status.late_records += count("late");
+  status.produced += count("produced");
+  status.failed += count("failed");
+}
+
+// By application id, which tells apart two uses of a query id.
+SqlResult<Json> own_reports(Backend& backend, const http::ExchangePtr& exchange) {
+  HW_ASSIGN(const Json body, parse_body(exchange->request()));
+  HW_ASSIGN(const Session session, Session::open(backend, exchange, body));
+  Json reports = Json::object();
+  for (const auto& [id, query] : session.engine().queries()) {
+    if (body.contains("queryId") && body["queryId"].text() != id) continue;
+    HW_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
+    if (is_visible)
+      reports.add(application_id(backend.settings, query), report_json(query, backend.queries.report(query)));
+  }
+  return reports;
+}
+
+}  // namespace
+
+// At the same time, so that servers which hang delay the statement only once.
+StatusCollector::Reports StatusCollector::ask_peers() const {
+  Json body = Json::object({{"commandSequenceNumber", session_.state->sequence}});
+  if (!only_id_.empty()) body.add("queryId", only_id_);
+  const auto ask = [text = body.dump(), headers = session_.forwarded_headers(),
+                    &client = session_.backend.peers](const std::string& url) -> std::optional<Json> {
+    const auto response =
+        client.send({"POST", url + std::string(query_reports_path), headers, text, Duration::from_ms(peer_timeout_ms)});
+    if (!response || !response->ok()) return std::nullopt;
+    auto reports = Json::parse(response->body);
+    return reports ? std::optional(std::move(*reports)) : std::nullopt;
+  };
+  std::map<std::string, std::future<std::optional<Json>>> pending;
+  for (const std::string& url : session_.backend.servers.peers())
+    pending[url] = std::async(pending.empty() ? std::launch::deferred : std::launch::async, ask, url);
+  Reports reports;
+  for (auto& [url, answer] : pending) reports[url] = answer.get();
+  return reports;
+}
+
+QueryStatus StatusCollector::of(const PersistentQuery& query) {
+  const Backend& backend = session_.backend;
+  QueryStatus status;
+  if (query.id.empty()) return status;
+  if (!query.target) {
+    status.state = status.hosts[host_of(backend.settings.url)] = "RUNNING";
+    if (const OpenQueryPtr push = backend.open_queries.find(query.id)) status.late_records = push->late_records;
+    return status;
+  }
+  if (!reports_) reports_ = ask_peers();
+  const std::string id = application_id(backend.settings, query);
+  // With the others, so that every server adds them in the same order.
+  (*reports_)[backend.settings.url].emplace(Json::object()).add(id, report_json(query, backend.queries.report(query)));
+  for (const auto& [url, reports] : *reports_) {
+    if (!reports) status.hosts[host_of(url)] = "UNRESPONSIVE";
+    if (reports && reports->contains(id)) add_report(status, (*reports)[id], host_of(url));
+  }
+  return status;
+}
+
+http::Response report_queries(Backend& backend, const http::ExchangePtr& exchange) {
+  const SqlResult<Json> reports = own_reports(backend, exchange);
+  return reports ? http::Response::json(200, *reports) : generic_error(reports.error());
+}
+
+}  // namespace highwater::sql
