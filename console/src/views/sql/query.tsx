@@ -5,7 +5,7 @@ import { Icon } from "../../components/icon";
 import { Card, Empty, Loaded, Notice, Page } from "../../components/page";
 import { State } from "../../components/state";
 import { Table } from "../../components/table";
-import { number, timestamp } from "../../format";
+import { count, timestamp } from "../../format";
 import { href, Link, navigate, Params } from "../../router";
 import { SqlText } from "./input";
 import { execute, QueryDescription, QuerySummary, useStatement } from "./ksql";
@@ -85,7 +85,7 @@ function Problems({ query: { queryErrors, ksqlHostQueryStatus, lateRecords, stat
       {silent.length > 0 && <Notice tone="warn">The state on {silent.join(", ")} is unknown: no answer.</Notice>}
       {!!lateRecords && (
         <Notice tone="warn">
-          Late records: {number(lateRecords)}. They came after their window had closed, and are missing from its result.
+          Late records: {count(lateRecords)}. They came after their window had closed, and are missing from its result.
           A longer GRACE PERIOD accepts such records.
         </Notice>
       )}
