@@ -1,0 +1,101 @@
+"""A persistent query's guarantee, its settings, refused results, and its state on several servers."""
+
+import signal
+import time
+import unittest
+from pathlib import Path
+
+from sql_results import ResultsTest, table
+from sql_server_test import EARLIEST, eventually, stream
+
+TOTALS = "CREATE OR REPLACE TABLE {0} AS SELECT v, COUNT(*) AS n FROM {1} GROUP BY v;"
+
+
+class Status(ResultsTest):
+    def test_an_aggregate_of_a_table_is_exactly_once_unless_someone_has_chosen(self):
+        self.start()
+        careless = self.start({"ksql.streams.processing.guarantee": "at_least_once"})
+        self.ksql(table("members") + stream("visits"))
+        queries = [self.create(TOTALS.format("of_table", "members")),
+                   self.create(TOTALS.format("of_table", "members"), server=careless),
+                   self.create(TOTALS.format("of_stream", "visits")),
+                   self.create(TOTALS.format("by_request", "members"), {"processing.guarantee": "at_least_once"}),
+                   self.create(TOTALS.format("by_file", "members"), server=careless),
+                   self.create(TOTALS.format("by_file", "members"))]
+        for server in (self.sql, careless):
+            self.assertEqual([self.explain(query, server)["processingGuarantee"] for query in queries], ["exactly_once_v2"] * 2 + ["at_least_once"] * 4)
+        self.insert("members", [("a", 1), ("b", 1), ("a", 2)])
+        self.assert_rows("SELECT * FROM of_table;", [[1, 1], [2, 1]])
+
+    def test_all_servers_report_the_error_of_one(self):
+        blocked = Path(self.folder, "blocked")
+        servers = [self.start(), self.start({"ksql.streams.state.dir": blocked, "ksql.query.retry.backoff.initial.ms": 600_000})]
+        hosts = [server.url.removeprefix("http://") for server in servers]
+        blocked.write_text("a file in place of the directory")
+        query = self.create(stream("seen") + TOTALS.format("seen_n", "seen"))
+
+        def await_states(state, *by_host):
+            for server in servers:
+                eventually(f"{by_host} on {server.url}", lambda server=server: self.explain(query, server)["ksqlHostQueryStatus"] == dict(zip(hosts, by_host, strict=True)))
+                summary = self.ksql("SHOW QUERIES;", server)[0]["queries"][0]
+                self.assertEqual((summary["state"], summary["statusCount"]), (state, {each: by_host.count(each) for each in by_host}))
+
+        await_states("ERROR", "RUNNING", "ERROR")
+        first, second = (self.explain(query, server) for server in servers)
+        for member in ("state", "phase", "lastError", "queryErrors"):
+            self.assertEqual(first[member], second[member])
+        self.assertEqual([error["host"] for error in first["queryErrors"]], hosts[1:])
+        blocked.unlink()
+        self.ksql(f"RESUME {query};")
+        await_states("RUNNING", "RUNNING", "RUNNING")
+        self.ksql(f"PAUSE {query};", servers[1])
+        await_states("PAUSED", "PAUSED", "PAUSED")
+        servers[1].stop(signal.SIGKILL)
+        self.assertEqual(self.explain(query)["ksqlHostQueryStatus"], {hosts[0]: "PAUSED", hosts[1]: "UNRESPONSIVE"})
+
+    def test_a_result_that_the_broker_refuses_is_skipped_or_named(self):
+        self.start({"ksql.logging.processing.stream.auto.create": "true", "ksql.logging.processing.topic.name": "refusals"})
+        self.ksql("CREATE STREAM stamped (t BIGINT) WITH (KAFKA_TOPIC='stamped', VALUE_FORMAT='JSON', PARTITIONS=1);")
+        now = int(time.time() * 1000)
+        self.write("stamped", 0, *[("k", {"t": stamp}, now) for stamp in (now, now + 3 * 3_600_000, now + 1)])
+        copy = "CREATE STREAM {} WITH (TIMESTAMP='t') AS SELECT t FROM stamped;"
+        skipping = self.create(copy.format("skipping"), EARLIEST | {"ksql.fail.on.production.error": "false"})
+        self.assert_rows("SELECT t FROM skipping;", [[now], [now + 1]])
+        self.assertEqual((self.explain(skipping)["state"], self.explain(skipping)["queryErrors"]), ("RUNNING", []))
+        [[logged]] = self.result("SELECT message->productionError->errorMessage FROM ksql_processing_log EMIT CHANGES LIMIT 1;", EARLIEST)
+        self.assertRegex(logged, "SKIPPING.*input stamped-0, offset 1")
+        failing = self.create(copy.format("failing"), EARLIEST)
+        eventually("the error", lambda: self.explain(failing)["state"] == "ERROR")
+        self.assertRegex(self.explain(failing)["lastError"], "FAILING.*input stamped-0, offset 1")
+
+    def test_properties_of_ksqldb_and_of_the_clients(self):
+        self.start()
+        self.ksql(stream("tuned", 1) + "INSERT INTO tuned VALUES ('a', 1);")
+        tuning = {"max.poll.records": 1, "ksql.query.pull.max.allowed.offset.lag": 10, "ksql.lambdas.enabled": "true"}
+        self.assertEqual(self.rows("SELECT * FROM tuned;", properties=tuning), [["a", 1]])
+        shown = self.ksql("SHOW PROPERTIES;", streamsProperties=tuning)[0]["overwrittenProperties"]
+        self.assertIn("ksql.streams.consumer.max.poll.records", shown)
+        query = self.create("CREATE STREAM small AS SELECT * FROM tuned;", EARLIEST | {"ksql.streams.producer.max.request.size": 10})
+        eventually("a refused result", lambda: "max.request.size" in (self.explain(query)["lastError"] or ""))
+        for name, value, cause in (("ksql.lambdas.enabled", "false", "always true"), ("consumer.linger.ms", 1, "not a query property"),
+                                   ("bootstrap.servers", "x", "not a query property"), ("ksql.create.or.replace.enabled", "false", "is false")):
+            self.assertIn(cause, self.refusal(TOTALS.format("tuned_n", "tuned"), streamsProperties={name: value}))
+
+
+class WithoutTransactions(ResultsTest):
+    secure = True
+
+    def test_an_aggregate_of_a_table_runs_if_the_server_has_no_right_to_transactions(self):
+        name, password = self.platform.add_user("server")
+        self.platform.allow(name, "All", "--topic", "*", "--group", "*", "--transactional-id", "_confluent-ksql-plain", "--cluster")
+        login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{name}" password="{password}";'
+        self.start({"ksql.service.id": "plain", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": login})
+        query = self.create(table("members") + TOTALS.format("totals", "members"))
+        self.assertEqual(self.explain(query)["processingGuarantee"], "at_least_once")
+        self.assertIn("cannot be exactly-once", self.sql.output)
+        self.insert("members", [("a", 1)])
+        self.assert_rows("SELECT * FROM totals;", [[1, 1]])
+
+
+if __name__ == "__main__":
+    unittest.main()
