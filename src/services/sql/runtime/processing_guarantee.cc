@@ -21,15 +21,18 @@ kafka::Result<void> try_transactions(const PersistentQuery& query, const ServerS
   return producer.init_transactions();
 }
 
+void inherit_guarantee(const PersistentQuery& replaced, Properties& properties) {
+  if (replaced.plan->aggregates_table() && replaced.properties.contains(guarantee_key))
+    properties.emplace(guarantee_key, replaced.properties.at(guarantee_key));
+}
+
 }  // namespace
 
 SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const ServerSettings& settings,
                                  const Logger& log) {
   if (command.query_id.empty() || command.properties.contains(guarantee_key)) return {};
   if (const auto replaced = engine.queries().find(command.query_id); replaced != engine.queries().end()) {
-    const PersistentQuery& running = replaced->second;
-    if (running.plan->aggregates_table() && running.properties.contains(guarantee_key))
-      command.properties[guarantee_key] = running.properties.at(guarantee_key);
+    inherit_guarantee(replaced->second, command.properties);
     return {};
   }
   if (settings.query_defaults.contains(guarantee_key)) return {};
@@ -46,6 +49,11 @@ SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const S
   if (error.error().kind == ErrorKind::unavailable) return error;
   log.warn("Query {} cannot be exactly-once, so a crash may leave its totals wrong: {}", query.id, tried.error().text);
   return {};
+}
+
+bool has_properties(const PersistentQuery& query, Properties properties) {
+  inherit_guarantee(query, properties);
+  return query.properties == properties;
 }
 
 std::string guarantee_of(const PersistentQuery& query, const ServerSettings& settings) {

@@ -12,6 +12,9 @@ namespace highwater::sql {
 SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const ServerSettings& settings,
                                  const Logger& log);
 
+// Whether a replacement with these properties would end up with those of the query.
+bool has_properties(const PersistentQuery& query, Properties properties);
+
 // On this server: at_least_once or exactly_once_v2.
 std::string guarantee_of(const PersistentQuery& query, const ServerSettings& settings);
 

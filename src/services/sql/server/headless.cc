@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "foundation/base/backoff.h"
+#include "services/sql/runtime/processing_guarantee.h"
 #include "services/sql/server/statements.h"
 #include "services/sql/syntax/script.h"
 
@@ -75,6 +76,7 @@ SqlResult<bool> HeadlessMode::apply(const LogState& state) {
       if (backend_.commands.state()->sequence != sequence) return unavailable("The plan is outdated.");
       Submission submission{command_id(change.statement)};
       HW_ASSIGN(submission.command, change.prepare(engine, environment, Effects::perform));
+      HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));
       const std::string& id = submission.command.query_id;
       if (id.empty() || engine.queries().contains(id)) return submission;
       Engine after = engine;

@@ -7,6 +7,7 @@
 
 #include "services/sql/engine/function_definition.h"
 #include "services/sql/engine/with_clause.h"
+#include "services/sql/runtime/processing_guarantee.h"
 #include "services/sql/runtime/query_properties.h"
 #include "services/sql/server/session.h"
 #include "services/sql/syntax/lexer.h"
@@ -264,7 +265,8 @@ class FilePlanner {
       return schema_text(source->columns) == schema_text(catalog().sources.at(source->name)->columns);
     };
     const DefinedFunctions functions = functions_called_by(*change.statement.query, catalog());
-    return normalized(query.statement) == normalized(change.statement.text) && query.properties == change.properties &&
+    return normalized(query.statement) == normalized(change.statement.text) &&
+           has_properties(query, change.properties) &&
            query.types == types_named_in(change.statement.text, catalog()) &&
            functions.size() == query.functions.size() && redefined_functions(query.functions, functions).empty() &&
            has_same_columns(query.target) &&

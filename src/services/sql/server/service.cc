@@ -91,6 +91,9 @@ class SqlService final : public services::Service {
     router.add("GET", "/info", [this](const Request&) { return info(); });
     router.add("GET", "/healthcheck", [this](const Request&) { return health(); }, {.access = http::Access::open});
     router.add("GET", "/v1/metadata", [this](const Request&) { return metadata(); });
+    router.add_async("POST", query_reports_path,
+                     [this](const http::ExchangePtr& it) { it->respond(report_queries(backend_, it)); },
+                     {.run = http::Run::thread, .audit = http::Audit::denials});
     if (!headless_) return add_statement_routes(router);
     for (const char* path : {"/ksql", "/query", "/query-stream", "/inserts-stream"})
       router.add("POST", path, [](const Request&) {
@@ -108,9 +111,6 @@ class SqlService final : public services::Service {
       router.add_async("POST", path, [this](const ExchangePtr& it) { run_query(backend_, it); }, on_thread);
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
-    router.add_async(
-        "POST", query_reports_path, [this](const ExchangePtr& it) { it->respond(report_queries(backend_, it)); },
-        on_thread);
     router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); });
     router.add("GET", "/status", [this](const Request& request) { return statuses(request); });
     router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request); });
