@@ -1,0 +1,103 @@
+#include "services/sql/engine/engine.h"
+
+#include <doctest/doctest.h>
+#include <fmt/core.h>
+
+#include <ostream>
+
+#include "services/sql/syntax/parser.h"
+
+namespace highwater::sql {
+namespace {
+
+struct EngineFixture final : Environment {
+  SqlResult<std::optional<TopicSettings>> describe_topic(const std::string&) override { return TopicSettings(); }
+  SqlResult<void> create_topic(const std::string&, const TopicSettings&) override { return {}; }
+  RegistryPtr registry() override { return nullptr; }
+
+  SqlResult<Command> prepare(const std::string& text) {
+    HW_ASSIGN(const Statement statement, parse_statement({text}));
+    return engine.prepare(statement, {}, *this);
+  }
+
+  // The error, or "ok".
+  std::string run(const std::string& text) {
+    const SqlResult<Command> command = prepare(text);
+    const SqlResult<Applied> applied = command ? engine.apply(*command) : std::unexpected(command.error());
+    return applied ? "ok" : applied.error().text;
+  }
+
+  Engine engine;
+};
+
+std::string stream_named(const std::string& name) {
+  return fmt::format("CREATE STREAM {} (k INT KEY, v INT) WITH (kafka_topic='s', value_format='JSON');", name);
+}
+
+}  // namespace
+
+TEST_CASE("the catalog has maxima, but a longer log replays") {
+  EngineFixture fixture;
+  Command stream = fixture.prepare(stream_named("s")).value();
+  for (std::size_t i = 0; i <= max_sources; ++i) {
+    const auto source = std::make_shared<Source>(*stream.source);
+    source->name = fmt::format("S{}", i);
+    REQUIRE(fixture.engine.apply({.statement = fmt::format("CREATE STREAM S{};", i), .source = source}));
+  }
+  CHECK(fixture.run(stream_named("more")).contains("at most 10000 streams and tables"));
+  CHECK(fixture.run("ALTER STREAM s0 ADD COLUMN w INT;") == "ok");
+  fixture.engine = {};
+  for (std::size_t i = 0; i < max_custom_types; ++i)
+    REQUIRE(fixture.engine.apply({fmt::format("CREATE TYPE t{} AS INT;", i)}));
+  CHECK(fixture.run("CREATE TYPE more AS INT;").contains("at most 10000 custom types"));
+  for (std::size_t i = 0; i < max_defined_functions; ++i)
+    REQUIRE(fixture.engine.apply({fmt::format("CREATE FUNCTION f{}() RETURNS INT RETURN 1;", i)}));
+  CHECK(fixture.run("CREATE FUNCTION more() RETURNS INT RETURN 1;").contains("at most 1000 defined functions"));
+  CHECK(fixture.run("CREATE OR REPLACE FUNCTION f0() RETURNS INT RETURN 2;") == "ok");
+}
+
+TEST_CASE("the expansion of functions is limited in size and in depth") {
+  const auto last_outcome = [](const char* body, int count) {
+    EngineFixture fixture;
+    std::string outcome = fixture.run("CREATE FUNCTION f0(a INT) RETURNS INT RETURN a;");
+    for (int i = 1; i <= count && outcome == "ok"; ++i)
+      outcome = fixture.run(
+          fmt::format("CREATE FUNCTION f{}(a INT) RETURNS INT RETURN {};", i, fmt::format(fmt::runtime(body), i - 1)));
+    return outcome;
+  };
+  CHECK(last_outcome("f{0}(a) + f{0}(a)", 10) == "ok");
+  CHECK(last_outcome("f{0}(a) + f{0}(a)", 11).contains("at most 10000 terms"));
+  CHECK(last_outcome("f{}(a)", 199) == "ok");
+  CHECK(last_outcome("f{}(a)", 200).contains("400 levels"));
+}
+
+TEST_CASE("a redefined function cannot change the meaning of stored state") {
+  EngineFixture fixture;
+  const auto define = [&](const char* name, const char* body) {
+    REQUIRE(fixture.run(fmt::format("CREATE OR REPLACE FUNCTION {}(a INT) RETURNS INT RETURN {};", name, body)) == "ok");
+  };
+  const std::string keyed = "CREATE OR REPLACE TABLE keyed AS SELECT g(v) AS x, COUNT(*) AS n FROM s GROUP BY g(v);";
+  const std::string summed = "CREATE OR REPLACE TABLE summed AS SELECT k, SUM(g(v)) AS n FROM s GROUP BY k;";
+  const std::string shown = "CREATE OR REPLACE TABLE shown AS SELECT k, g(SUM(v)) AS n FROM s GROUP BY k;";
+  REQUIRE(fixture.run(stream_named("s")) == "ok");
+  for (const char* body : {"a + 1", "A+1"}) {
+    define("f", body);
+    define("g", "f(a)");
+    for (const std::string& query : {keyed, summed, shown}) CHECK(fixture.run(query) == "ok");
+  }
+  define("f", "a + 2");
+  CHECK(fixture.run(keyed) == "ok");
+  define("g", "f(a)");
+  for (const std::string& query : {keyed, summed}) CHECK(fixture.run(query).contains("redefined"));
+  CHECK(fixture.run(shown) == "ok");
+}
+
+TEST_CASE("earlier releases stop only at the commands that they cannot apply") {
+  EngineFixture fixture;
+  const auto format = [&](const char* text) { return fixture.prepare(text).value().to_json()["format"].as_int(); };
+  CHECK(format("CREATE TYPE t AS INT;") == 1);
+  CHECK(format("CREATE FUNCTION f() RETURNS INT RETURN 1;") == 3);
+  CHECK(format("DROP FUNCTION IF EXISTS f;") == 3);
+}
+
+}  // namespace highwater::sql
