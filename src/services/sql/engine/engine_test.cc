@@ -74,7 +74,8 @@ TEST_CASE("the expansion of functions is limited in size and in depth") {
 TEST_CASE("a redefined function cannot change the meaning of stored state") {
   EngineFixture fixture;
   const auto define = [&](const char* name, const char* body) {
-    REQUIRE(fixture.run(fmt::format("CREATE OR REPLACE FUNCTION {}(a INT) RETURNS INT RETURN {};", name, body)) == "ok");
+    REQUIRE(fixture.run(fmt::format("CREATE OR REPLACE FUNCTION {}(a INT) RETURNS INT RETURN {};", name, body)) ==
+            "ok");
   };
   const std::string keyed = "CREATE OR REPLACE TABLE keyed AS SELECT g(v) AS x, COUNT(*) AS n FROM s GROUP BY g(v);";
   const std::string summed = "CREATE OR REPLACE TABLE summed AS SELECT k, SUM(g(v)) AS n FROM s GROUP BY k;";
