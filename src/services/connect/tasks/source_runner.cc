@@ -135,13 +135,20 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     if (!producer) return kafka_error("Creating the producer", producer.error());
     producer_ = std::move(*producer);
     if (!is_transactional_) return {};
+    // Before, because starting transactions fences the producer of a successor, which has the same id. After, because
+    // the fencing by newer tasks may have preceded this producer.
+    HW_TRY(check_is_current());
     if (const auto fenced = producer_->init_transactions(); !fenced)
       return kafka_error("Starting transactions", fenced.error());
-    // If newer tasks exist, their fencing may have preceded this producer.
+    return check_is_current();
+  }
+
+  TaskResult<> check_is_current() {
     if (const auto read = blocking([this] { return environment_.configs.log().read_to_end(); }); !read)
       return retriable(read.error().text);
     const ConnectorPtr state = environment_.configs.find(spec_.id.connector);
     if (!state || state->tasks_offset != spec_.tasks_offset) return retriable("The connector has newer tasks");
+    if (is_stopping()) return retriable("The task was stopped while it started");
     return {};
   }
 
