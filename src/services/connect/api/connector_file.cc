@@ -1,20 +1,38 @@
 #include "services/connect/api/connector_file.h"
 
+#include <algorithm>
+
 #include "foundation/base/saved_text.h"
 #include "foundation/base/utf8.h"
 #include "services/connect/api/config.h"
 
 namespace highwater::connect {
+namespace {
+
+// Empties the lines that begin with #, so that errors keep their line numbers. No JSON string spans lines.
+std::string without_comment_lines(std::string_view text) {
+  std::string kept;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    if (!trim(line).starts_with('#')) kept += line;
+    kept += text.substr(line.size(), 1);
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+  }
+  return kept;
+}
+
+}  // namespace
 
 Result<Json> parse_connector_file(std::string_view bytes) {
   const auto saved = decode_saved_text(bytes);
   if (!saved) return std::unexpected(saved.error());
   Json json = Json::object();
-  const std::string_view text = trim(saved->text);
+  const std::string blanked = without_comment_lines(saved->text);
+  const std::string_view text = trim(blanked);
   if (text.empty()) return failure("the file is empty");
   // No key begins with these: it is JSON, possibly in an array, after a comment or in a Markdown fence.
   if (std::string_view("{[/`").contains(text.front())) {
-    auto parsed = Json::parse(saved->text);
+    auto parsed = Json::parse(blanked, {.allow_comments = true});
     if (!parsed) return parsed;
     if (!parsed->is_object()) return failure("the JSON must be one object, for one connector");
     json = std::move(*parsed);

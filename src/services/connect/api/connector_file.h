@@ -1,4 +1,5 @@
 // A file that describes a connector: properties, a flat JSON object, or the JSON body of POST /connectors.
+// JSON may have comments: lines that begin with #, and those of C++.
 #pragma once
 
 #include <string_view>

@@ -5,11 +5,13 @@
 #include <cstdio>
 #include <vector>
 
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 #include "http/url.h"
 #include "program/text_file.h"
 #include "services/cli/endpoint.h"
 #include "services/connect/api/and_then.h"
+#include "services/connect/api/config.h"
 #include "services/connect/api/connector_file.h"
 #include "services/connect/api/secrets.h"
 #include "services/datetime/calendar.h"
@@ -107,18 +109,47 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
   return {};
 }
 
-Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
+// The body of POST /connectors, with the name also in its configuration.
+Result<Json> read_file(const Arguments& arguments) {
   const std::string path = arguments.text("file").value_or("");
-  const auto text = program::read_text_file(path == "-" ? "/dev/stdin" : path);
-  if (!text) return std::unexpected(text.error());
-  auto body = connect::parse_connector_file(*text);
+  HW_ASSIGN(const std::string text, program::read_text_file(path == "-" ? "/dev/stdin" : path));
+  auto body = connect::parse_connector_file(text);
   if (!body) return failure(path + ": " + body.error().text);
-  if (const auto name = arguments.text("--name")) {
-    body->set("name", *name);
-    body->find("config")->set("name", *name);
-  }
-  const std::string name = (*body)["name"].text();
+  const auto chosen = arguments.text("--name");
+  const std::string name = chosen.value_or((*body)["name"].text());
   if (name.empty()) return failure(path + " has no name for the connector; add one or use --name.");
+  body->set("name", name);
+  if (chosen || !(*body)["config"].contains("name")) body->find("config")->set("name", connect::trim(name));
+  return body;
+}
+
+// Prints the warnings, and returns the errors, one per line.
+Result<std::string> check_config(const Endpoint& endpoint, const Json& config) {
+  const std::string_view type = connect::trim(config["connector.class"].text());
+  if (type.empty()) return "The configuration has no connector.class";
+  HW_ASSIGN(const Json result,
+            endpoint.call("PUT", "/connector-plugins/" + http::escape(type) + "/config/validate", config));
+  std::string errors;
+  for (const Json& key : result["configs"].items()) {
+    if (key["definition"]["group"].text() == connect::warnings_group)
+      fmt::print(stderr, "Warning: {}\n", printable(key["definition"]["documentation"].text()));
+    for (const Json& error : key["value"]["errors"].items()) errors += (errors.empty() ? "" : "\n") + error.text();
+  }
+  return errors;
+}
+
+Result<void> validate(const Endpoint& endpoint, const Arguments& arguments) {
+  HW_ASSIGN(const Json body, read_file(arguments));
+  HW_ASSIGN(const std::string errors, check_config(endpoint, body["config"]));
+  if (!errors.empty()) return failure(errors);
+  fmt::print("The configuration of {} is valid.\n", printable(body["name"].text()));
+  return {};
+}
+
+Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
+  const auto body = read_file(arguments);
+  if (!body) return std::unexpected(body.error());
+  const std::string name = (*body)["name"].text();
   const bool replaces = endpoint.call("GET", path_of(name)).has_value();
   if (replaces && !arguments.has("--replace"))
     return failure(fmt::format("Connector {} already exists. Use --replace to update it.", name));
@@ -126,6 +157,7 @@ Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
                              : endpoint.call("POST", "/connectors", *body);
   // The rest of the message points to a REST route that repeats the errors.
   if (!done) return failure(done.error().text.substr(0, done.error().text.find("\nYou can also find")));
+  static_cast<void>(check_config(endpoint, (*body)["config"]));  // for the warnings
   fmt::print("{} connector {}.\n", replaces ? "Updated" : "Created", printable(name));
   return {};
 }
@@ -158,6 +190,7 @@ Result<void> run(const Endpoint& endpoint, const Arguments& arguments) {
   if (arguments.text("name") == "") return failure("The connector's name is empty.");
   if (command == "list") return list(endpoint, arguments);
   if (command == "show") return show(endpoint, arguments);
+  if (command == "validate") return validate(endpoint, arguments);
   if (command == "create") return create(endpoint, arguments);
   return command == "plugins" ? plugins(endpoint) : control(endpoint, arguments);
 }
@@ -175,13 +208,17 @@ int connector_command(std::span<const std::string> words) {
   const auto name_rules = rules_with({name});
   const auto list_rules = rules_with({json});
   const auto show_rules = rules_with({name, json});
+  constexpr tools::ArgumentRule file{"file", "", Takes::text, Need::required,
+                                     "The configuration, as JSON or properties; - is the standard input."};
+  constexpr tools::ArgumentRule other_name{"--name", "", Takes::text, Need::none,
+                                           "The name, instead of the one in the file."};
+  const auto validate_rules = rules_with({file, other_name});
   const auto create_rules = rules_with(
-      {{"file", "", Takes::text, Need::required, "The configuration, as JSON or properties; - is the standard input."},
-       {"--name", "", Takes::text, Need::none, "The name, instead of the one in the file."},
-       {"--replace", "", Takes::nothing, Need::none, "Update the connector if it exists."}});
+      {file, other_name, {"--replace", "", Takes::nothing, Need::none, "Update the connector if it exists."}});
   const tools::CommandRule commands[] = {
       {"list", "List the connectors with their state and lag.", list_rules},
       {"create", "Create a connector from a file.", create_rules},
+      {"validate", "Show the errors and warnings of a file.", validate_rules},
       {"show", "Show a connector's tasks, errors and configuration.", show_rules},
       {"pause", "Pause a connector's tasks.", name_rules},
       {"resume", "Resume a paused or stopped connector.", name_rules},
