@@ -30,7 +30,7 @@ Result<std::string> normalize_value(const ConfigKey& key, std::string_view given
   if (key.type == KeyType::boolean) return failure("Expected value to be either true or false");
   if (!choices.empty()) return failure("String must be one of: " + replace_all(choices, ",", ", "));
   if (text.empty() && key.default_value == &required[0]) return failure("String must be non-empty");
-  return std::string(text.empty() ? given : text);
+  return std::string(text.empty() || key.keeps_spaces ? given : text);
 }
 
 const ConfigKey* find_key(std::span<const ConfigKey> keys, std::string_view name) {

@@ -40,6 +40,7 @@ struct ConfigKey {
   std::string_view choices;  // separated by commas; any letter case reads as the one given here
   std::int64_t min = 0;
   std::int64_t max = INT64_MAX;
+  bool keeps_spaces = false;  // the value is not trimmed
 
   bool matches(std::string_view key) const { return name.ends_with('.') ? key.starts_with(name) : key == name; }
   bool acts() const { return type < KeyType::unused; }

@@ -49,6 +49,8 @@ class SinkContext : public virtual TaskContext {
   // Reports a record that the target will never accept. Succeeds if errors.tolerance allows skipping it, once it is in
   // the dead letter queue. Otherwise return the error, which names topic, partition and offset.
   virtual TaskResult<> reject(const Record& record, std::string_view reason) = 0;
+  // The same whatever errors.tolerance says, where a key of the connector asks to skip such records.
+  virtual TaskResult<> discard(const Record& record, std::string_view reason) = 0;
   // Within open(): the partition continues there. If its topic was recreated, it continues at the start.
   virtual void seek(const kafka::Partition& partition, const kafka::Position& position) = 0;
   // Within put(): the id of the topic that the partition's records come from. Empty while it is unknown.

@@ -2,6 +2,8 @@
 
 #include <highwater/serde/codec.h>
 
+#include <cctype>
+
 #include "foundation/base/whole_number.h"
 #include "foundation/crypto/base64.h"
 #include "services/connect/api/config.h"
@@ -97,6 +99,17 @@ std::string literal_text(const Value& value, const Schema& schema) {
   std::string out;
   append_java_text(out, value, schema);
   return out;
+}
+
+std::string avro_full_name(std::string_view name) {
+  std::string adjusted;
+  for (const char letter : name) {
+    const auto byte = static_cast<unsigned char>(letter);
+    if ((byte & 0xc0) == 0x80) continue;  // one underscore for a whole character
+    if (std::isdigit(byte) != 0 && (adjusted.empty() || adjusted.ends_with('.'))) adjusted += '_';
+    adjusted += std::isalnum(byte) != 0 || letter == '.' ? letter : '_';
+  }
+  return adjusted;
 }
 
 TypedValue parse_literal(std::string_view text) {

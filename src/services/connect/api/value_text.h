@@ -15,6 +15,8 @@ void append_java_text(std::string& out, const Value& value, const Schema& schema
 std::string literal_text(const Value& value, const Schema& schema = {});
 // The reverse for null, booleans, numbers and JSON. Anything else is a string.
 TypedValue parse_literal(std::string_view text);
+// Debezium's schema.name.adjustment.mode=avro: an underscore replaces what Avro forbids in a name with dots.
+std::string avro_full_name(std::string_view name);
 // Of a date, time or timestamp.
 std::int64_t epoch_milliseconds(const Value& value);
 

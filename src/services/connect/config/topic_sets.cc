@@ -65,14 +65,19 @@ TopicSet literal_start(std::string_view pattern) {
   return {name, true};
 }
 
-TopicSets route_by_regex(const Config& router, const TopicSet& topics) {
-  const std::string& replacement = router.text("replacement");
-  const TopicSet routed{replacement.substr(0, replacement.find_first_of("$\\")), true};
-  const auto regex = Regex::compile(router.text("regex"));
+TopicSet replacements_of(const std::string& replacement) {
+  return {replacement.substr(0, replacement.find_first_of("$\\")), true};
+}
+
+// `prefix` precedes the keys regex and replacement.
+TopicSets route_by_regex(const Config& router, const std::string& prefix, const TopicSet& topics) {
+  const std::string& replacement = router.text(prefix + "replacement");
+  const TopicSet routed = replacements_of(replacement);
+  const auto regex = Regex::compile(router.text(prefix + "regex"));
   if (topics.is_prefix || !regex) return {topics, routed};
   if (!regex->matches(topics.name).value_or(true)) return {topics};
   const auto name = regex->replace_first(topics.name, replacement);
-  return name ? TopicSets{{*name}} : TopicSets{topics, routed};
+  return name && !name->empty() ? TopicSets{{*name}} : TopicSets{topics, routed};
 }
 
 TopicSets route_by_time(const Config& router, const TopicSet& topics) {
@@ -82,13 +87,23 @@ TopicSets route_by_time(const Config& router, const TopicSet& topics) {
   return {{name.substr(0, name.find('$')), name.contains('$')}};
 }
 
+// Records that are no change events keep their topic. A value that the pattern does not match is the topic itself.
+TopicSets route_outbox(const Config& router, const TopicSet& topics) {
+  if (router.text("route.topic.regex") != "(?<routedByValue>.*)") return {all_topics()};
+  return {topics, replacements_of(router.text("route.topic.replacement"))};
+}
+
 TopicSets route(const TransformConfig& step, const TopicSets& before) {
   const std::string_view type = step.transform.type->name;
   if (!type.ends_with("Router")) return before;
   TopicSets after = step.predicate.type != nullptr ? before : TopicSets();
   for (const TopicSet& topics : before) {
     if (type.ends_with(".RegexRouter")) {
-      after.merge(route_by_regex(step.transform.config, topics));
+      after.merge(route_by_regex(step.transform.config, "", topics));
+    } else if (type.ends_with(".ByLogicalTableRouter")) {
+      after.merge(route_by_regex(step.transform.config, "topic.", topics));
+    } else if (type.ends_with(".EventRouter")) {
+      after.merge(route_outbox(step.transform.config, topics));
     } else {
       after.merge(type.ends_with(".TimestampRouter") ? route_by_time(step.transform.config, topics)
                                                      : TopicSets{all_topics()});

@@ -71,6 +71,10 @@ TEST_CASE("routers change the topics of a source") {
         "a.in b.in");
   CHECK(routed({}, {{"type", package + "TimestampRouter"}}) == "a.in-*");
   CHECK(routed({}, {{"type", package + "TimestampRouter"}, {"topic.format", "${timestamp}"}}) == "*");
+  CHECK(routed({}, {{"type", "ByLogicalTableRouter"}, {"topic.regex", "a(.*)"}, {"topic.replacement", "c$1"}}) ==
+        "c.in");
+  CHECK(routed({}, {{"type", "EventRouter"}}) == "a.in outbox.event.*");
+  CHECK(routed({}, {{"type", "EventRouter"}, {"route.topic.regex", "(?<routedByValue>a)"}}) == "*");
 }
 
 }  // namespace

@@ -44,7 +44,8 @@ constexpr std::string_view protective_words[] = {"include.list",
                                                  "restricted"};
 
 bool protects(const ConfigKey& key) {
-  return key.type == KeyType::password || key.name == "include" ||
+  // Without a required key the configuration is refused anyway, and the error should point to the misspelling.
+  return key.type == KeyType::password || key.default_value == &required[0] || key.name == "include" ||
          std::ranges::any_of(protective_words, [&](std::string_view word) { return key.name.contains(word); });
 }
 

@@ -9,6 +9,7 @@ const std::vector<ConverterClass>& converter_classes() {
     std::vector<ConverterClass> all;
     add_plain_converters(all);
     add_json_converter(all);
+    add_binary_data_converters(all);
     // Configurations often set these for every converter.
     for (ConverterClass& type : all)
       for (const char* key : {"schemas.enable", "schema.registry.", "basic.auth."})

@@ -46,6 +46,7 @@ const std::vector<ConverterClass>& converter_classes();
 
 // The parts of converter_classes().
 void add_plain_converters(std::vector<ConverterClass>& classes);
+void add_binary_data_converters(std::vector<ConverterClass>& classes);
 void add_json_converter(std::vector<ConverterClass>& classes);
 void add_registry_converters(std::vector<ConverterClass>& classes);
 

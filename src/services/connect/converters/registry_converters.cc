@@ -11,6 +11,10 @@ namespace {
 using serde::Format;
 using serde::RecordPart;
 
+// The first two are frequent misspellings of schemas.enable, which has no meaning here either.
+constexpr const char* unused_keys[] = {"schema.enable", "schemas.enabled", "schema.cache.size",
+                                       "json.fail.unknown.properties"};
+
 std::unexpected<TaskError> task_error(const serde::Error& error) {
   return error.is_retriable() ? retriable(error.text) : fatal(error.text);
 }
@@ -62,6 +66,7 @@ ConverterPtr create(Config& config, ConverterRole role) {
   const RecordPart part = role == ConverterRole::key ? RecordPart::key : RecordPart::value;
   serde::Config settings(config.values().begin(), config.values().end());
   settings.erase("sasl.jaas.config");  // the worker has turned it into basic.auth.user.info
+  for (const char* key : unused_keys) settings.erase(key);
   for (const auto& setting : settings)
     if (const auto valid = serde::SerializerOptions::from_config(format, part, {setting}); !valid)
       config.reject(setting.first, valid.error().text);
@@ -86,6 +91,18 @@ std::vector<ConfigKey> registry_keys() {
       {"sasl.jaas.config", password, unset, "The login for basic.auth.credentials.source=SASL_INHERIT."},
       {"schema.registry.ssl.truststore.location", path, unset, "The authorities that sign the registry's certificate."},
       {"schema.registry.ssl.keystore.location", path, unset, "The client's certificate and key."}};
+  for (const char* key : unused_keys) keys.push_back({key, unused});
+  add_refused_keys(keys, {"rule."},
+                   "Rules, such as field encryption, do not run; mask or remove fields with a transform.");
+  add_refused_keys(keys, {"ssl."}, "Use the keys under schema.registry.ssl.");
+  add_refused_keys(keys, {"proxy."}, "Name a registry that the worker reaches directly.");
+  add_refused_keys(keys, {"context.name.strategy", "reference.subject.name.strategy"},
+                   "Subjects are named by key.subject.name.strategy and value.subject.name.strategy.");
+  for (const char* key : {"int.for.enums", "flatten.unions", "generate.struct.for.nulls", "allow.optional.map.keys",
+                          "discard.type.doc.default"})
+    keys.push_back(refused_key(key, "Schemas are translated in the default way.", "false"));
+  for (const char* key : {"object.additional.properties", "generate.index.for.unions"})
+    keys.push_back(refused_key(key, "Schemas are translated in the default way.", "true"));
   for (const char* prefix :
        {"schema.",  "schemas.",  "basic.",       "bearer.", "http.",    "max.",      "use.",  "normalize.",
         "connect.", "enhanced.", "generalized.", "scrub.",  "wrapper.", "optional.", "json.", "replace.",

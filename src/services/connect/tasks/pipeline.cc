@@ -100,6 +100,10 @@ Result<kafka::Record, RecordError> Pipeline::encode(const Record& record) {
   return kafka::Record{record.topic, *key, *value, headers_, record.partition, record.timestamp};
 }
 
+void Pipeline::use_log(const Logger& log) {
+  for (const Step& step : steps_) step.transform->use_log(log);
+}
+
 void Pipeline::cancel() {
   key_->cancel();
   value_->cancel();

@@ -33,6 +33,7 @@ class Pipeline {
   bool may_block() const {
     return config_->key_converter.type->uses_registry || config_->value_converter.type->uses_registry;
   }
+  void use_log(const Logger& log);
   // Ends blocking calls. Any thread may call it.
   void cancel();
 

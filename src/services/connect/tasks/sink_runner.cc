@@ -29,6 +29,11 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return dead_letters_.flush();
   }
 
+  TaskResult<> discard(const Record& record, std::string_view reason) override {
+    HW_TRY(skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}, true));
+    return dead_letters_.flush();
+  }
+
   void seek(const kafka::Partition& partition, const kafka::Position& position) override {
     if (!consumer_->seek_to(partition, position)) return;
     progress_[partition] = {.topic_id = position.topic_id, .safe = position.offset, .next = position.offset};
@@ -391,7 +396,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return dead_letters_.flush();
   }
 
-  TaskResult<> skip(const kafka::Received& record, const RecordError& error) {
+  TaskResult<> skip(const kafka::Received& record, const RecordError& error, bool is_tolerated = false) {
     const std::string place =
         fmt::format("topic {}, partition {}, offset {}", record.topic, record.partition, record.offset);
     if (dead_letters_.is_enabled()) {
@@ -402,7 +407,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     }
     return tolerate(fmt::format("Bad record at {}: {}", place, error.describe()),
                     fmt::format("key: {}, value: {}", record.key.value_or("null").substr(0, 1000),
-                                record.value.value_or("null").substr(0, 4000)));
+                                record.value.value_or("null").substr(0, 4000)),
+                    is_tolerated);
   }
 
   // -- Offsets --

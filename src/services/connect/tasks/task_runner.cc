@@ -85,7 +85,9 @@ TaskRunner::TaskRunner(const TaskEnvironment& environment, TaskSpec spec, Pipeli
       log_(*this, std::string(config().type->task_class),
            fmt::format("[{}|task-{}] ", spec_.id.connector, spec_.id.task)),
       supervisor_(supervisor_options(config().common)),
-      steps_(environment.runtime.create_task([this] { return step(); })) {}
+      steps_(environment.runtime.create_task([this] { return step(); })) {
+  pipeline_.use_log(log_);
+}
 
 // -- For other threads --
 
@@ -299,9 +301,9 @@ void TaskRunner::publish_status() {
   environment_.on_status_change(spec_.id);
 }
 
-TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view content) {
+TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view content, bool is_tolerated) {
   const Config& common = config().common;
-  const bool skips = common.text("errors.tolerance") == "all";
+  const bool skips = is_tolerated || common.text("errors.tolerance") == "all";
   if (common.flag("errors.log.enable")) {
     const bool quotes = common.flag("errors.log.include.messages") && !content.empty();
     log_.error("{}{}{}", text, quotes ? "; " : "", quotes ? printable(content) : "");

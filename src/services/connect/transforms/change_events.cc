@@ -1,40 +1,44 @@
 // Debezium's ExtractNewRecordState, which turns a change event into its row.
-#include <fmt/core.h>
-
-#include "services/connect/transforms/fields.h"
+#include "foundation/base/try.h"
+#include "services/connect/transforms/change_event.h"
 
 namespace highwater::connect {
 namespace {
 
-// An entry of add.fields or add.headers: FIELD or source.FIELD, optionally followed by :NAME.
+// An entry of add.fields or add.headers: FIELD, source.FIELD or transaction.FIELD, optionally followed by :NAME.
 struct Addition {
   std::string name;
+  std::string block;  // empty for a field of the event itself
   std::string field;
-  bool is_in_source = true;
 };
+
+std::string block_of(std::string_view field) {
+  if (field == "op" || field.starts_with("ts_")) return "";
+  return field == "id" || field == "total_order" || field == "data_collection_order" ? "transaction" : "source";
+}
 
 std::vector<Addition> read_additions(Config& config, const std::string& key) {
   std::vector<Addition> additions;
   for (const std::string& entry : config.list(key)) {
     const std::string path = entry.substr(0, entry.find(':'));
     const std::string name = path == entry ? replace_all(path, ".", "_") : entry.substr(path.size() + 1);
-    const std::string field = path.starts_with("source.") ? path.substr(7) : path;
-    if (field.empty() || field.contains('.')) config.reject(key, "expected FIELD or source.FIELD, not " + path);
-    additions.push_back({config.text(key + ".prefix") + name, field, path != "op" && !path.starts_with("ts_")});
+    const std::size_t dot = path.find('.');
+    const std::string field = path.substr(dot + 1);
+    const std::string block = dot == std::string::npos ? block_of(field) : path.substr(0, dot);
+    if (field.empty() || field.contains('.') || (field != path && block != "source" && block != "transaction"))
+      config.reject(key, "expected FIELD, source.FIELD or transaction.FIELD, not " + path);
+    additions.push_back({config.text(key + ".prefix") + name, block, field});
   }
   return additions;
 }
 
-Result<TypedValue> member(const TypedValue& parent, std::string_view name) {
-  const auto index = parent.schema.field_index(name);
-  if (!index || parent.value.is_null()) return failure(fmt::format("the change event has no field {}", name));
-  return TypedValue{parent.schema.fields()[*index].schema, parent.value[*index]};
-}
-
 Result<TypedValue> added_value(const TypedValue& event, const Addition& addition) {
-  if (!addition.is_in_source) return member(event, addition.field);
-  const auto source = member(event, "source");
-  return source ? member(*source, addition.field) : source;
+  if (addition.block.empty()) return member(event, addition.field);
+  HW_ASSIGN(const TypedValue block, member(event, addition.block));
+  // The events of a snapshot belong to no transaction.
+  if (const auto index = block.schema.field_index(addition.field); index && block.value.is_null())
+    return TypedValue{block.schema.fields()[*index].schema.optional(), {}};
+  return member(block, addition.field);
 }
 
 class ExtractNewRecordState final : public FieldTransform {
@@ -44,13 +48,13 @@ class ExtractNewRecordState final : public FieldTransform {
         fields_(read_additions(config, "add.fields")),
         headers_(read_additions(config, "add.headers")) {
     const std::string& mode = config.text("delete.tombstone.handling.mode");
-    const std::string& older = config.text("delete.handling.mode");
-    const bool has_older_keys = !older.empty() || config.has("drop.tombstones");
-    if (has_older_keys && !mode.empty())
-      config.reject("delete.tombstone.handling.mode", "replaces delete.handling.mode and drop.tombstones");
+    for (const char* key : {"delete.handling.mode", "drop.tombstones"})
+      if (!mode.empty() && config.has(key)) config.warn(key, "has no effect beside delete.tombstone.handling.mode");
+    const std::string older = mode.empty() ? config.text("delete.handling.mode") : "";
+    const bool has_older_keys = mode.empty() && (!older.empty() || config.has("drop.tombstones"));
     drops_deletes_ = has_older_keys ? older.empty() || older == "drop" : mode == "drop";
     rewrites_ = older == "rewrite" || mode.starts_with("rewrite");
-    keeps_tombstones_ = config.text("drop.tombstones") == "false" || mode == "rewrite-with-tombstone";
+    keeps_tombstones_ = mode.empty() ? config.text("drop.tombstones") == "false" : mode == "rewrite-with-tombstone";
   }
 
   Result<Verdict> apply(Record& record) override {
@@ -59,8 +63,8 @@ class ExtractNewRecordState final : public FieldTransform {
       return keeps_tombstones_ ? Verdict::keep : Verdict::drop;
     }
     last_headers_.clear();
-    if (!record.value.schema) return failure("a change event needs its schema; for JSON, set schemas.enable=true");
-    if (!record.value.schema.name().ends_with(".Envelope")) return Verdict::keep;
+    if (!record.value.schema) return failure(needs_schema);
+    if (!is_change_event(record.value)) return Verdict::keep;
     const TypedValue event = record.value;
     const auto operation = member(event, "op");
     if (!operation) return std::unexpected(operation.error());
@@ -112,15 +116,22 @@ void add_change_event_transforms(std::vector<TransformClass>& classes) {
   classes.push_back(
       {"io.debezium.transforms.ExtractNewRecordState",
        {{"delete.tombstone.handling.mode", string, unset, "What a delete becomes; by default a tombstone.",
-         "drop,tombstone,rewrite,rewrite-with-tombstone"},
+         "drop,tombstone,delete-to-tombstone,rewrite,rewrite-with-tombstone"},
         {"delete.handling.mode", string, unset, "The older key for deletes.", "drop,rewrite,none"},
         {"drop.tombstones", boolean, unset, "The older key for tombstones."},
         {"add.fields", list, unset, "Fields of the event or its source to add to the row."},
         {"add.fields.prefix", string, "__", "Precedes their names."},
         {"add.headers", list, unset, "Fields of the event or its source to add as headers."},
         {"add.headers.prefix", string, "__", "Precedes their names."},
-        null_default_key},
+        null_default_key,
+        refused_key("route.by.field", "Use RegexRouter or the outbox EventRouter."),
+        refused_key("drop.fields.header.name", "Use ReplaceField."),
+        refused_key("add.source.fields", "Use add.fields with source.FIELD."),
+        refused_key("operation.header", "Use add.headers=op.", "false"),
+        {"drop.fields.", unused, unset, "It belongs to drop.fields.header.name."}},
        create_transform<ExtractNewRecordState>});
+  classes.push_back(classes.back());
+  classes.back().name = "io.debezium.transforms.UnwrapFromEnvelope";  // its name before Debezium 0.10
 }
 
 }  // namespace highwater::connect

@@ -1,19 +1,13 @@
 // The transforms that route and drop records, the predicates, and the tables of both.
 #include <algorithm>
 
-#include "foundation/regex/regex.h"
+#include "foundation/base/try.h"
 #include "services/connect/transforms/fields.h"
+#include "services/connect/transforms/rewriter.h"
 #include "services/datetime/date_pattern.h"
 
 namespace highwater::connect {
 namespace {
-
-std::optional<Regex> read_regex(Config& config, std::string_view key) {
-  auto regex = Regex::compile(config.text(key));
-  if (regex) return std::move(*regex);
-  config.reject(key, regex.error().text);
-  return std::nullopt;
-}
 
 class Filter final : public Transform {
  public:
@@ -23,27 +17,16 @@ class Filter final : public Transform {
 
 class RegexRouter final : public Transform {
  public:
-  explicit RegexRouter(Config& config)
-      : regex_(read_regex(config, "regex")), replacement_(config.text("replacement")) {}
+  explicit RegexRouter(Config& config) : topics_(config, "regex", "replacement") {}
 
   Result<Verdict> apply(Record& record) override {
-    if (record.topic != last_topic_) {
-      const auto matches = regex_->matches(record.topic);
-      if (!matches) return std::unexpected(matches.error());
-      auto routed = *matches ? regex_->replace_first(record.topic, replacement_) : record.topic;
-      if (!routed) return std::unexpected(routed.error());
-      last_topic_ = record.topic;
-      last_result_ = std::move(*routed);
-    }
-    record.topic = last_result_;
+    HW_ASSIGN(auto routed, topics_.rewrite(record.topic));
+    if (routed) record.topic = std::move(*routed);
     return Verdict::keep;
   }
 
  private:
-  std::optional<Regex> regex_;
-  std::string replacement_;
-  std::optional<std::string> last_topic_;
-  std::string last_result_;
+  Rewriter topics_;
 };
 
 class TimestampRouter final : public Transform {
@@ -112,6 +95,8 @@ std::vector<TransformClass> list_transforms() {
   add_conversion_transforms(classes);
   add_header_transforms(classes);
   add_change_event_transforms(classes);
+  add_logical_table_router(classes);
+  add_outbox_router(classes);
   std::ranges::sort(classes, {}, &TransformClass::name);
   return classes;
 }

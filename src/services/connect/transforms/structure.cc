@@ -294,6 +294,8 @@ void add_structure_transforms(std::vector<TransformClass>& classes) {
   const Keys replace{{"exclude", KeyType::list, "", "The fields to remove."},
                      {"include", KeyType::list, "", "If set, the only fields to keep."},
                      {"renames", KeyType::list, "", "Pairs of OLD:NEW."},
+                     older_key("blacklist", "exclude"),
+                     older_key("whitelist", "include"),
                      null_default_key};
   const Keys metadata{{"schema.name", KeyType::string, unset, "The new name of the schema."},
                       {"schema.version", KeyType::int32, unset, "The new version of the schema."},

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "foundation/base/log.h"
 #include "services/connect/api/config.h"
 #include "services/connect/api/record.h"
 
@@ -19,6 +20,8 @@ class Transform {
   // Changes the record in place, except for Record::origin. After a failure, errors.tolerance decides, and the worker
   // adds the record's position to the message. The message should quote no value of the record.
   virtual Result<Verdict> apply(Record& record) = 0;
+  // The task's log, which outlives every call of apply().
+  virtual void use_log(const Logger& /*log*/) {}
 };
 
 class Predicate {
