@@ -112,6 +112,16 @@ Result<std::string> index_name(std::string_view topic) {
   return name;
 }
 
+Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
+  IndexMap indexes;
+  for (const std::string& entry : entries) {
+    const auto parts = http::split_list(entry, ':');
+    if (parts.size() != 2 || !index_name(parts[1]) || !indexes.emplace(parts[0], parts[1]).second)
+      return failure("expected TOPIC:INDEX with a valid index name, once for each topic");
+  }
+  return indexes;
+}
+
 Json mapping_of(const Schema& schema, const DocumentOptions& options) {
   if (schema.type() == Type::array) return mapping_of(schema.element(), options);
   if (schema.type() == Type::string) {
@@ -137,7 +147,8 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options)
     return failure(fmt::format("a value of type {} cannot be a document; for JSON, use JsonConverter",
                                serde::type_name(value.type())));
   }
-  auto index = index_name(record.topic);
+  const auto mapped = options.indexes.find(record.topic);
+  auto index = index_name(mapped == options.indexes.end() ? record.topic : mapped->second);
   if (!index) return std::unexpected(index.error());
   Action action{.record = &record, .index = std::move(*index)};
   const bool uses_key =

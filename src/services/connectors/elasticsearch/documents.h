@@ -2,14 +2,20 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "foundation/json/json.h"
 #include "services/connect/api/record.h"
 
 namespace highwater::connect::elasticsearch {
+
+inline constexpr std::string_view index_map_key = "topic.to.external.resource.mapping";
+
+using IndexMap = std::map<std::string, std::string>;  // by topic
 
 struct DocumentOptions {
   bool ignores_keys = false;
@@ -18,6 +24,7 @@ struct DocumentOptions {
   bool upserts = false;
   bool compacts_maps = true;
   std::string version_header;
+  IndexMap indexes;
 };
 
 struct Action {
@@ -29,6 +36,8 @@ struct Action {
 };
 
 Result<std::string> index_name(std::string_view topic);
+// Entries of TOPIC:INDEX.
+Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
 Json mapping_of(const Schema& schema, const DocumentOptions& options);
 // A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item.
 Result<Action> make_action(const Record& record, const DocumentOptions& options);

@@ -1,4 +1,6 @@
 // The keys of Confluent's HDFS sinks.
+#include <algorithm>
+
 #include "services/connectors/hdfs/webhdfs.h"
 #include "services/connectors/storage/file_sink.h"
 #include "services/connectors/web/target.h"
@@ -11,27 +13,32 @@ std::vector<ConfigKey> hdfs_keys() {
   return storage::with_file_sink_keys({
       {"hdfs.url", list, unset, "The NameNodes, as in webhdfs://namenode:9870."},
       {"store.url", list, unset, "Another name of hdfs.url."},
+      {"hdfs.http.port", int32, "9870", "The WebHDFS port of the NameNodes that have hdfs:// URLs.", "", 1, 65535},
       {"hdfs.user.name", string, unset, "The HDFS user; by default HADOOP_USER_NAME, then USER."},
       {"format.class", string, "io.confluent.connect.hdfs.avro.AvroFormat", "The format of the files.",
        "io.confluent.connect.hdfs.avro.AvroFormat,io.confluent.connect.hdfs.json.JsonFormat,"
-       "io.confluent.connect.hdfs3.avro.AvroFormat,io.confluent.connect.hdfs3.json.JsonFormat"},
-      {"hive.integration", boolean, "false", "Must be false."},
-      {"hdfs.authentication.kerberos", boolean, "false", "Must be false."},
+       "io.confluent.connect.hdfs.string.StringFormat,io.confluent.connect.hdfs3.avro.AvroFormat,"
+       "io.confluent.connect.hdfs3.json.JsonFormat,io.confluent.connect.hdfs3.string.StringFormat"},
+      refused_key("hdfs.authentication.kerberos", "Use a gateway that takes hdfs.user.name or a client certificate.",
+                  "false"),
+      refused_key("topic.capture.groups.regex", "Use RegexRouter to choose the directory below topics.dir."),
       HW_CONNECTOR_TLS_KEYS("hdfs."),
       {"logs.dir", unused, unset, "Commits are kept in _commits below topics.dir."},
       {"hadoop.conf.dir", unused, unset, "Hadoop's files are not read."},
       {"hadoop.home", unused, unset, "Hadoop's files are not read."},
-      {"confluent.license", unused, unset, "No licence is needed."},
-      {"confluent.topic.", unused, unset, "No licence is needed."},
+      {"connect.hdfs.", unused, unset, "It belongs to Kerberos."},
+      {"hdfs.namenode.principal", unused, unset, "It belongs to Kerberos."},
+      {"kerberos.", unused, unset, "It belongs to Kerberos."},
   });
 }
 
 void validate_hdfs(Config& config) {
   storage::validate_file_sink(config);
-  if (const auto nodes = hdfs::parse_name_nodes(config); !nodes)
-    config.reject(config.has("store.url") ? "store.url" : "hdfs.url", nodes.error().text);
-  for (const char* key : {"hive.integration", "hdfs.authentication.kerberos"})
-    if (config.flag(key)) config.reject(key, "not supported");
+  const char* key = config.has("store.url") ? "store.url" : "hdfs.url";
+  if (const auto nodes = hdfs::parse_name_nodes(config); !nodes) config.reject(key, nodes.error().text);
+  if (std::ranges::any_of(config.list(key), [](const std::string& url) { return url.starts_with("hdfs://"); }))
+    config.warn(
+        key, "names the RPC port, but this connector uses WebHDFS on hdfs.http.port=" + config.text("hdfs.http.port"));
 }
 
 TaskResult<std::unique_ptr<SinkTask>> start_hdfs(const Config& config, SinkContext& context) {

@@ -161,13 +161,14 @@ class FileSystem final : public storage::Store {
 Result<NameNodes> parse_name_nodes(const Config& config) {
   NameNodes nodes;
   for (std::string text : config.list(config.has("store.url") ? "store.url" : "hdfs.url")) {
-    if (text.starts_with("hdfs://"))
-      return failure("this connector uses WebHDFS; give the NameNode's HTTP address, as in webhdfs://namenode:9870");
+    const bool is_rpc = text.starts_with("hdfs://");
+    if (is_rpc) text.replace(0, 4, "http");
     if (text.starts_with("webhdfs://")) text.replace(0, 7, "http");
     if (text.starts_with("swebhdfs://")) text.replace(0, 8, "https");
-    const auto url = http::Url::parse(text);
+    auto url = http::Url::parse(text);
     if (!url || url->host.empty() || !url->user_info.empty())
       return failure("expected URLs such as webhdfs://namenode:9870");
+    if (is_rpc) url->port = static_cast<std::uint16_t>(config.integer("hdfs.http.port"));
     nodes.origins.push_back(url->origin());
     nodes.root = web::without_final_slashes(url->target);
     if (nodes.root.starts_with("/webhdfs/v1")) nodes.root.erase(0, 11);

@@ -33,7 +33,26 @@ std::vector<ConfigKey> http_sink_keys() {
       {"oauth2.client.auth.mode", string, "header", "Send id and secret in a header or in the form.", "header,url"},
       {"oauth2.token.property", string, "access_token", "The member of the response that has the token."},
       HW_CONNECTOR_TLS_KEYS("https."),
-      {"behavior.on.error", unused, unset, "errors.tolerance decides."},
+      HW_CONNECTOR_JAVA_TLS_KEYS("https."),
+      {"behavior.on.error", string, "fail", "Unless fail, a record that the server refuses is skipped.",
+       "fail,log,ignore"},
+      {"batch.key.pattern", string, unset, "Records share a request only if this, with ${topic} and ${key}, is equal."},
+      {"regex.patterns", string, unset, "Regular expressions whose matches in each value are replaced."},
+      {"regex.replacements", string, unset, "One for each, with $1 for a group, ${topic} and ${key}."},
+      {"regex.separator", string, "~", "Separates the patterns, and the replacements."},
+      {"http.proxy.host", string, unset, "An HTTP proxy."},
+      {"http.proxy.port", int32, "0", "Its port.", "", 0, 65535},
+      {"http.proxy.user", string, unset, "User for the proxy."},
+      {"http.proxy.password", password, unset, "Password for the proxy."},
+      {"oauth2.client.headers", password, unset, "Headers for the token endpoint, as name:value."},
+      {"oauth2.client.header.separator", string, "|", "Separates them."},
+      refused_key("sensitive.headers", "Use headers, whose value is hidden too."),
+      refused_key("oauth2.jwt.enabled", "Use oauth2.client.secret.", "false"),
+      refused_key("https.host.verifier.enabled", "Set https.ssl.endpoint.identification.algorithm to the empty value.",
+                  "true"),
+      {"oauth2.jwt.", unused, unset, "It belongs to oauth2.jwt.enabled."},
+      {"report.errors.as", unused, unset, "Refused records go to the dead letter queue."},
+      {"retry.backoff.policy", unused, unset, "The back-off doubles up to errors.retry.delay.max.ms."},
       {"max.retries", unused, unset, "errors.retry.timeout decides."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
       {"reporter.", unused, unset, "Responses are not stored; refused records go to the dead letter queue."},
@@ -57,8 +76,14 @@ void validate_http_sink(Config& config) {
   const std::string plain = replace_all(replace_all(url, "${topic}", "x"), "${key}", "x");
   if (plain.contains("${")) config.reject("http.api.url", "only ${topic} and ${key} are replaced");
   web::validate_url(config, "http.api.url", plain);
-  if (const auto headers = http_sink::parse_headers(config.text("headers"), config.text("header.separator")); !headers)
-    config.reject("headers", headers.error().text);
+  for (const auto& [key, separator] :
+       {std::pair{"headers", "header.separator"}, std::pair{"oauth2.client.headers", "oauth2.client.header.separator"}})
+    if (const auto headers = http_sink::parse_headers(config.text(key), config.text(separator)); !headers)
+      config.reject(key, headers.error().text);
+  if (const auto replacements = http_sink::parse_replacements(config); !replacements)
+    config.reject("regex.patterns", replacements.error().text);
+  web::validate_tls_versions(config, "https.");
+  web::validate_proxy(config, "http.proxy.", "http.proxy.user");
   if (const auto statuses = http_sink::parse_statuses(config.text("retry.on.status.codes")); !statuses)
     config.reject("retry.on.status.codes", statuses.error().text);
   if (config.text("behavior.on.null.values") == "delete" && !url.contains("${key}"))

@@ -1,1 +1,1 @@
-highwater_connector(http DEPS services/connectors/web)
+highwater_connector(http DEPS services/connectors/web foundation/regex)

@@ -4,17 +4,43 @@
 
 #include <algorithm>
 
+#include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "http/url.h"
 #include "services/connect/api/value_text.h"
 
 namespace highwater::connect::http_sink {
+namespace {
+
+std::string key_text(const Record& record) {
+  std::string key;
+  if (!record.key.value.is_null()) append_java_text(key, record.key.value, record.key.schema);
+  return key;
+}
+
+// Keeps empty parts.
+std::vector<std::string_view> split_at(std::string_view text, std::string_view separator) {
+  std::vector<std::string_view> parts;
+  for (std::size_t at = 0; !separator.empty() && (at = text.find(separator)) != std::string_view::npos;) {
+    parts.push_back(text.substr(0, at));
+    text.remove_prefix(at + separator.size());
+  }
+  parts.push_back(text);
+  return parts;
+}
+
+Result<std::string> replace_in(std::string_view text, const Replacement& replacement, const Record& record) {
+  const auto literal = [](std::string_view part) { return replace_all(replace_all(part, "\\", "\\\\"), "$", "\\$"); };
+  const std::string with_topic = replace_all(replacement.text, "${topic}", literal(record.topic));
+  return replacement.pattern.replace_all(text, replace_all(with_topic, "${key}", literal(key_text(record))));
+}
+
+}  // namespace
 
 Result<std::string> expand_url(std::string_view pattern, const Record& record) {
   std::string url = replace_all(pattern, "${topic}", http::escape(record.topic));
   if (!url.contains("${key}")) return url;
-  std::string key;
-  if (!record.key.value.is_null()) append_java_text(key, record.key.value, record.key.schema);
+  const std::string key = key_text(record);
   // Servers resolve dot segments even when they are encoded.
   if (key.empty() || key == "." || key == "..") return failure("the URL needs a key that is not null, empty or dots");
   return replace_all(url, "${key}", http::escape(key));
@@ -47,16 +73,35 @@ Result<StatusSet> parse_statuses(std::string_view text) {
   return statuses;
 }
 
-std::string request_body(std::span<const Record> records, const Config& config) {
+Result<std::vector<Replacement>> parse_replacements(const Config& config) {
+  std::vector<Replacement> replacements;
+  if (config.text("regex.patterns").empty()) return replacements;
+  const auto patterns = split_at(config.text("regex.patterns"), config.text("regex.separator"));
+  const auto texts = split_at(config.text("regex.replacements"), config.text("regex.separator"));
+  if (patterns.size() != texts.size()) return failure("regex.replacements must have one replacement for each pattern");
+  for (std::size_t i = 0; i < patterns.size(); ++i) {
+    HW_ASSIGN(Regex pattern, Regex::compile(patterns[i]));
+    replacements.push_back({std::move(pattern), std::string(texts[i])});
+  }
+  return replacements;
+}
+
+Result<std::string> request_body(std::span<const Record> records, const Config& config,
+                                 std::span<const Replacement> replacements) {
   const bool is_json = config.text("request.body.format") == "json";
   const bool is_array = is_json && config.flag("batch.json.as.array");
   std::string body = is_array ? "[" : config.text("batch.prefix");
   for (const Record& record : records) {
     if (&record != records.data()) body += is_array ? "," : config.text("batch.separator");
+    const std::size_t start = body.size();
     if (is_json) {
       serde::append_json(body, record.value.value, record.value.schema);
     } else {
       append_java_text(body, record.value.value, record.value.schema);
+    }
+    for (const Replacement& replacement : replacements) {
+      HW_ASSIGN(const std::string text, replace_in(std::string_view(body).substr(start), replacement, record));
+      body.replace(start, std::string::npos, text);
     }
   }
   return body + (is_array ? "]" : config.text("batch.suffix"));

@@ -5,7 +5,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "foundation/regex/regex.h"
 #include "http/message.h"
 #include "services/connect/api/config.h"
 #include "services/connect/api/record.h"
@@ -21,6 +23,15 @@ using StatusSet = std::bitset<600>;
 // Such as "408,429,500-504" or "400-".
 Result<StatusSet> parse_statuses(std::string_view text);
 
-std::string request_body(std::span<const Record> records, const Config& config);
+struct Replacement {
+  Regex pattern;
+  std::string text;
+};
+// From regex.patterns, regex.replacements and regex.separator.
+Result<std::vector<Replacement>> parse_replacements(const Config& config);
+
+// Fails if a replacement fails for one of the records.
+Result<std::string> request_body(std::span<const Record> records, const Config& config,
+                                 std::span<const Replacement> replacements);
 
 }  // namespace highwater::connect::http_sink

@@ -28,7 +28,8 @@ class RequestSink final : public SinkTask {
         target_(std::move(target)),
         pattern_(config.text("http.api.url")),
         headers_(parse_headers(config.text("headers"), config.text("header.separator")).value_or(http::Headers())),
-        retried_(parse_statuses(config.text("retry.on.status.codes")).value_or(StatusSet())) {
+        retried_(parse_statuses(config.text("retry.on.status.codes")).value_or(StatusSet())),
+        replacements_(parse_replacements(config).value_or(std::vector<Replacement>())) {
     if (!http::find_header(headers_, "Content-Type")) {
       const bool is_json = config.text("request.body.format") == "json";
       headers_.push_back({"Content-Type", is_json ? "application/json" : "text/plain; charset=UTF-8"});
@@ -43,7 +44,8 @@ class RequestSink final : public SinkTask {
       const auto url = expand_url(pattern_, first);
       std::size_t count = 1;
       while (url && !first.value.value.is_null() && count < rest.size() && count < max_records &&
-             !rest[count].value.value.is_null() && expand_url(pattern_, rest[count]).value_or("") == *url)
+             !rest[count].value.value.is_null() && expand_url(pattern_, rest[count]).value_or("") == *url &&
+             has_batch_key_of(first, rest[count]))
         ++count;
       const std::size_t end = done_ + count;
       HW_TRY(handle(rest.first(count), url));
@@ -54,6 +56,11 @@ class RequestSink final : public SinkTask {
   }
 
  private:
+  bool has_batch_key_of(const Record& first, const Record& other) const {
+    return (!batches_by_topic_ || first.topic == other.topic) &&
+           (!batches_by_key_ || first.key.value == other.key.value);
+  }
+
   TaskResult<> handle(std::span<const Record> records, const Result<std::string>& url) {
     const Record& first = records.front();
     if (first.value.value.is_null()) {
@@ -69,15 +76,22 @@ class RequestSink final : public SinkTask {
 
   TaskResult<> deliver(std::span<const Record> records, const std::string& url) {
     const bool is_delete = records.front().value.value.is_null();
-    const std::string body = is_delete ? "" : request_body(records, config_);
+    const auto body = is_delete ? Result<std::string>() : request_body(records, config_, replacements_);
+    if (!body) return records.size() == 1 ? context_.reject(records.front(), body.error().text) : split(records, url);
     const auto response =
-        call({.method = is_delete ? "DELETE" : config_.text("request.method"), .url = url, .body = body});
+        call({.method = is_delete ? "DELETE" : config_.text("request.method"), .url = url, .body = *body});
     if (!response) return std::unexpected(response.error());
     if (response->ok() || (is_delete && response->status == 404)) return {};
     const std::string reason = web::describe(origin_of(url), *response);
     if (!blames_record(response->status) && !(response->status == 404 && pattern_.contains("${key}")))
       return fatal(reason);
-    if (records.size() == 1) return context_.reject(records.front(), reason);
+    if (records.size() > 1) return split(records, url);
+    const bool fails = config_.text("behavior.on.error") == "fail";
+    return fails ? context_.reject(records.front(), reason) : context_.discard(records.front(), reason);
+  }
+
+  // Finds the bad records of a batch.
+  TaskResult<> split(std::span<const Record> records, const std::string& url) {
     const std::size_t half = records.size() / 2;
     const std::size_t middle = done_ + half;
     HW_TRY(deliver(records.first(half), url));
@@ -120,7 +134,10 @@ class RequestSink final : public SinkTask {
     const std::string secret = http::escape(config_.text("oauth2.client.secret"));
     std::string form = "grant_type=client_credentials";
     if (config_.has("oauth2.client.scope")) form += "&scope=" + http::escape(config_.text("oauth2.client.scope"));
-    http::Headers headers{{"Content-Type", "application/x-www-form-urlencoded"}};
+    auto headers = parse_headers(config_.text("oauth2.client.headers"), config_.text("oauth2.client.header.separator"))
+                       .value_or(http::Headers());
+    if (!http::find_header(headers, "Content-Type"))
+      headers.push_back({"Content-Type", "application/x-www-form-urlencoded"});
     if (config_.text("oauth2.client.auth.mode") == "header") {
       headers.push_back({"Authorization", http::basic_authorization(id, secret)});
     } else {
@@ -145,6 +162,9 @@ class RequestSink final : public SinkTask {
   std::string pattern_;
   http::Headers headers_;
   StatusSet retried_;
+  std::vector<Replacement> replacements_;
+  const bool batches_by_topic_ = config_.text("batch.key.pattern").contains("${topic}");
+  const bool batches_by_key_ = config_.text("batch.key.pattern").contains("${key}");
   std::string token_;
   std::size_t done_ = 0;  // records of the current put() that a repetition leaves out
 };
@@ -152,7 +172,8 @@ class RequestSink final : public SinkTask {
 }  // namespace
 
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context) {
-  http::ClientOptions options{.connect_timeout = Duration::from_ms(config.integer("http.connect.timeout.ms")),
+  http::ClientOptions options{.proxy = web::proxy_url(config, "http.proxy.", "http.proxy.user"),
+                              .connect_timeout = Duration::from_ms(config.integer("http.connect.timeout.ms")),
                               .timeout = Duration::from_ms(config.integer("http.request.timeout.ms"))};
   if (config.text("auth.type") == "BASIC")
     options.authorization =

@@ -2,6 +2,7 @@
 #include "services/connectors/s3/access_keys.h"
 #include "services/connectors/s3/bucket.h"
 #include "services/connectors/storage/file_sink.h"
+#include "services/connectors/storage/partitioner.h"
 
 namespace highwater::connect {
 namespace {
@@ -10,8 +11,31 @@ std::vector<ConfigKey> s3_keys() {
   using enum KeyType;
   return storage::with_file_sink_keys({
       {"format.class", string, required, "The format of the files.",
-       "io.confluent.connect.s3.format.json.JsonFormat,io.confluent.connect.s3.format.avro.AvroFormat"},
-      {"s3.compression.type", string, "none", "Compression of JSON files.", "none,gzip"},
+       "io.confluent.connect.s3.format.json.JsonFormat,io.confluent.connect.s3.format.avro.AvroFormat,"
+       "io.confluent.connect.s3.format.bytearray.ByteArrayFormat"},
+      {"format.bytearray.extension", string, ".bin", "Ends the names of files in ByteArrayFormat."},
+      {.name = "format.bytearray.separator",
+       .default_value = "\n",
+       .documentation = "Follows each value there.",
+       .keeps_spaces = true},
+      {"s3.compression.type", string, "none", "Compression of files other than Avro.", "none,gzip"},
+      refused_key("store.kafka.keys", "Copy what you need of the key into the value before it reaches this sink.",
+                  "false"),
+      refused_key("store.kafka.headers",
+                  "Copy what you need of the headers into the value before it reaches this sink.", "false"),
+      refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
+      refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
+      {"keys.format.class", unused, unset, "It belongs to store.kafka.keys."},
+      {"headers.format.class", unused, unset, "It belongs to store.kafka.headers."},
+      {"tombstone.encoded.partition", unused, unset, "Tombstones are not written."},
+      {"report.null.values.to.dlq", unused, unset, "A tombstone goes to the dead letter queue unless it is ignored."},
+      {"s3.object.tagging", unused, unset, "Objects get no tags; their names have the first offset."},
+      {"s3.object.behavior.on.tagging.error", unused, unset, "Objects get no tags."},
+      {"s3.compression.level", unused, unset, "The default level is used."},
+      {"s3.elastic.buffer.", unused, unset, "Buffers grow as needed."},
+      {"rotate.file.on.partition.change", unused, unset, "Each directory has its own open file."},
+      {"enable.conditional.writes", unused, unset, "Commits always are conditional."},
+      {"max.write.duration.ms", unused, unset, "The task stays in its group while it writes."},
       {"s3.part.size", int32, "26214400", "Bytes in a part of an upload.", "", 5 << 20, 1 << 30},
   });
 }
@@ -21,6 +45,9 @@ void validate_s3(Config& config) {
   s3::validate_access(config);
   if (config.text("s3.compression.type") != "none" && config.text("format.class").ends_with("AvroFormat"))
     config.reject("s3.compression.type", "Avro files are compressed with avro.codec");
+  if (const std::string& extension = config.text("format.bytearray.extension");
+      !extension.starts_with('.') || extension.size() < 2 || storage::escape_name(extension) != extension)
+    config.reject("format.bytearray.extension", "must be a dot and characters that are safe in a file name");
 }
 
 TaskResult<std::unique_ptr<SinkTask>> start_s3(const Config& config, SinkContext& context) {

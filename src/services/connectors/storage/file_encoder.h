@@ -1,7 +1,8 @@
-// The bytes of one JSON Lines or Avro file.
+// The bytes of one file: JSON Lines, Avro, text or raw values.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -12,11 +13,16 @@
 namespace highwater::connect::storage {
 
 struct FileFormat {
-  explicit FileFormat(const Config& config);
-  const char* extension() const { return is_avro ? "avro" : is_gzip ? "json.gz" : "json"; }
+  enum class Kind : std::uint8_t { json, avro, text, bytes };
 
-  bool is_avro;
+  explicit FileFormat(const Config& config);
+  // Without its first dot.
+  std::string extension() const;
+
+  Kind kind;
   bool is_gzip;
+  std::string compatibility;  // schema.compatibility
+  std::string bytes_extension, bytes_separator;
   serde::avro::FileCodec codec;
   serde::TranslationOptions translation;
   serde::CodecOptions json;
@@ -28,7 +34,7 @@ class FileEncoder {
   static Result<FileEncoder> create(const FileFormat& format, const Schema& schema);
 
   // An Avro file has one schema.
-  bool accepts(const Schema& schema) const { return !avro_ || schema == schema_; }
+  bool accepts(const Schema& schema) const { return !avro_ || schema == schema_ || projects(schema); }
   // An error leaves the file as it was.
   Result<void> append(const TypedValue& value);
   // Moves what is pending to output().
@@ -38,8 +44,13 @@ class FileEncoder {
   std::size_t memory_bytes() const { return output_.size() + lines_.size() + (avro_ ? avro_->buffered_bytes() : 0); }
 
  private:
+  // Whether values of this other schema are written in the form of schema_.
+  bool projects(const Schema& schema) const;
+  Result<void> append_line(const Schema& schema, const Value& value, std::string& out);
+
   const FileFormat* format_ = nullptr;
   Schema schema_;
+  mutable Schema projected_;  // the last schema for which projects() was true
   std::optional<serde::avro::ContainerWriter> avro_;
   serde::EncoderPtr json_;
   std::string lines_;  // not yet compressed

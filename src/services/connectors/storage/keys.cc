@@ -17,7 +17,12 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
        "io.confluent.connect.storage.partitioner.FieldPartitioner,"
        "io.confluent.connect.storage.partitioner.TimeBasedPartitioner,"
        "io.confluent.connect.storage.partitioner.DailyPartitioner,"
-       "io.confluent.connect.storage.partitioner.HourlyPartitioner"},
+       "io.confluent.connect.storage.partitioner.HourlyPartitioner,"
+       "io.confluent.connect.hdfs.partitioner.DefaultPartitioner,"
+       "io.confluent.connect.hdfs.partitioner.FieldPartitioner,"
+       "io.confluent.connect.hdfs.partitioner.TimeBasedPartitioner,"
+       "io.confluent.connect.hdfs.partitioner.DailyPartitioner,"
+       "io.confluent.connect.hdfs.partitioner.HourlyPartitioner"},
       {"partition.field.name", list, unset, "The fields for FieldPartitioner."},
       {"partition.duration.ms", int64, "-1", "The time in a directory of TimeBasedPartitioner.", "", -1},
       {"path.format", string, "", "The Joda-Time pattern of TimeBasedPartitioner."},
@@ -31,14 +36,23 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"enhanced.avro.schema.support", boolean, "false", "Name the branches of unions by their full names."},
       {"scrub.invalid.names", boolean, "false", "Replace characters that Avro forbids in names."},
       {"json.decimal.format", string, "BASE64", "How JSON files write decimals.", "BASE64,NUMERIC"},
-      {"schema.compatibility", string, "NONE", "A change of the schema starts a new Avro file.", "NONE"},
+      {"schema.compatibility", string, "NONE", "Unless NONE, a file also takes the records that fit into its schema.",
+       "NONE,BACKWARD,FORWARD,FULL"},
       {"file.delim", string, "+", "Separates the parts of a file name."},
       {"directory.delim", string, "/", "Separates directories.", "/"},
       {"filename.offset.zero.pad.width", int32, "10", "Least digits of an offset in a file name.", "", 0, 20},
       {"storage.class", unused, unset, "The connector class decides."},
       {"schema.generator.class", unused, unset, "No Hive tables are created."},
       {"schemas.cache.config", unused, unset, "Schemas need no cache."},
+      {"schema.cache.size", unused, unset, "Schemas need no cache."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
+      {"shutdown.timeout.ms", unused, unset, "The worker's task.shutdown.graceful.timeout.ms decides."},
+      {"parquet.codec", unused, unset, "No Parquet files are written."},
+      {"allow.optional.map.keys", unused, unset, "No Parquet files are written."},
+      refused_key("hive.integration", "Create an external table over topics.dir.", "false"),
+      {"hive.", unused, unset, "No Hive tables are created."},
+      {"confluent.license", unused, unset, "No licence is needed."},
+      {"confluent.topic.", unused, unset, "No licence is needed."},
   };
   own.insert(own.end(), shared.begin(), shared.end());
   return own;

@@ -56,8 +56,7 @@ Partitioner::Partitioner(Config& config)
     read_time_keys(config, config.text("path.format"), config.integer("partition.duration.ms"));
   }
   if (fields_.empty() && !config.text("partition.field.name").empty())
-    config.reject("partition.field.name",
-                  "needs partitioner.class=io.confluent.connect.storage.partitioner.FieldPartitioner");
+    config.warn("partition.field.name", "has no effect unless partitioner.class is FieldPartitioner");
 }
 
 void Partitioner::read_time_keys(Config& config, std::string_view pattern, std::int64_t duration_ms) {

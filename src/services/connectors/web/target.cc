@@ -59,6 +59,32 @@ void validate_url(Config& config, std::string_view key, std::string_view url) {
   if (parsed->host.empty()) config.reject(key, "the URL has no host");
 }
 
+void validate_tls_versions(Config& config, const std::string& tls_prefix) {
+  const std::string key = tls_prefix + "ssl.enabled.protocols";
+  if (const auto versions = config.list(key); !versions.empty() && std::ranges::count(versions, "TLSv1.2") == 0)
+    config.reject(key, "TLSv1.2 cannot be switched off here; do that at the server");
+}
+
+std::string proxy_url(const Config& config, const std::string& prefix, std::string_view user_key) {
+  const std::string& host = config.text(prefix + "host");
+  if (trim(host).empty()) return "";
+  const std::string& user = config.text(user_key);
+  const std::string login =
+      user.empty() ? "" : fmt::format("{}:{}@", http::escape(user), http::escape(config.text(prefix + "password")));
+  return fmt::format("http://{}{}:{}", login, host, config.integer(prefix + "port"));
+}
+
+void validate_proxy(Config& config, const std::string& prefix, std::string_view user_key) {
+  const std::string url = proxy_url(config, prefix, user_key);
+  if (url.empty()) {
+    if (!config.text(user_key).empty()) config.reject(user_key, "needs " + prefix + "host");
+  } else if (config.text(prefix + "host").find_first_of("/@?#") != std::string::npos || !http::Url::parse(url)) {
+    config.reject(prefix + "host", "expected a host name or address without scheme and port");
+  } else if (config.integer(prefix + "port") == 0) {
+    config.reject(prefix + "port", "required with " + prefix + "host");
+  }
+}
+
 std::string without_final_slashes(std::string_view url) {
   return std::string(url.substr(0, url.find_last_not_of('/') + 1));
 }

@@ -17,7 +17,21 @@
   {prefix "ssl.keystore.password", KeyType::password, unset, "Password of the key store."},                           \
   {prefix "ssl.keystore.type", KeyType::string, unset, "Format of the key store.", "PEM,PKCS12,JKS"},                 \
   {prefix "ssl.key.password", KeyType::password, unset, "Password of the key."},                                      \
-  {prefix "ssl.endpoint.identification.algorithm", KeyType::string, unset, "Empty: do not check the host name."}
+  {prefix "ssl.endpoint.identification.algorithm", KeyType::string, unset, "Empty: do not check the host name."}, \
+  {prefix "ssl.truststore.certificates", KeyType::string, unset, "Trusted authorities as PEM text."},                 \
+  {prefix "ssl.keystore.certificate.chain", KeyType::string, unset, "The client certificate as PEM text."},           \
+  {prefix "ssl.keystore.key", KeyType::password, unset, "Its key as PEM text."}
+
+// The further TLS keys of the Java connectors that take all of Kafka's. Needs validate_tls_versions().
+#define HW_CONNECTOR_JAVA_TLS_KEYS(prefix)                                                                            \
+  {prefix "ssl.enabled.protocols", KeyType::list, unset, "Must include TLSv1.2, the oldest version that is used."},   \
+  refused_key(prefix "ssl.cipher.suites", "Restrict the cipher suites at the server."),                               \
+  refused_key(prefix "ssl.engine.factory.class", "Use a key store and a trust store."),                               \
+  {prefix "ssl.protocol", KeyType::unused, unset, "TLS 1.2 and 1.3 are used."},                                       \
+  {prefix "ssl.provider", KeyType::unused, unset, "It belongs to Java."},                                             \
+  {prefix "ssl.keymanager.algorithm", KeyType::unused, unset, "It belongs to Java."},                                 \
+  {prefix "ssl.trustmanager.algorithm", KeyType::unused, unset, "It belongs to Java."},                               \
+  {prefix "ssl.secure.random.implementation", KeyType::unused, unset, "It belongs to Java."}
 // clang-format on
 
 namespace highwater::connect::web {
@@ -50,6 +64,10 @@ std::string excerpt(std::string_view text);
 std::string describe(std::string_view server, const http::Response& response);
 // Rejects the key unless `url` is an http or https URL with a host.
 void validate_url(Config& config, std::string_view key, std::string_view url);
+void validate_tls_versions(Config& config, const std::string& tls_prefix);
+// From the keys PREFIXhost, PREFIXport, PREFIXpassword and `user_key`. Empty without a host.
+std::string proxy_url(const Config& config, const std::string& prefix, std::string_view user_key);
+void validate_proxy(Config& config, const std::string& prefix, std::string_view user_key);
 std::string without_final_slashes(std::string_view url);
 
 }  // namespace highwater::connect::web
