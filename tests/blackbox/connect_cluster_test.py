@@ -2,11 +2,14 @@
 
 import collections
 import os
+import signal
 import unittest
 
 from harness import BINARY
 
-from connect_api import SINK, SOURCE, append, cluster_settings, consume, create, lines_in, path_of, status, wait_for_records, wait_for_states
+from connect_api import (SINK, SOURCE, append, cluster_settings, consume, create, lines_in, path_of, status, wait_for_records, wait_for_states,
+                         wait_for_task)
+from servers import free_port
 from services import Platform
 from waiting import PATIENCE, until
 
@@ -85,6 +88,34 @@ class ClusterTest(unittest.TestCase):
         self.assertEqual([record["payload"] for record in consume(self.platform.bootstrap, "t")], lines)
         fencing = [record["payload"] for record in consume(self.platform.bootstrap, "cluster-config") if record["key"] == "tasks-fencing-source"]
         self.assertEqual(fencing, ['{"task-count":1}'])
+
+    def test_an_outdated_task_does_not_fence_its_successor(self):
+        old, new = (self.start(exactly_once_source_support="enabled", session_timeout_ms=4000) for _ in range(2))
+        # Each retry of this task starts transactions, and then finds no database.
+        create(old, "source", {"connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": free_port(),
+                               "database.user": "u", "database.dbname": "d", "topic.prefix": "p", "errors.retry.delay.max.ms": 500})
+        if wait_for_task(old, "source", lambda task: task.get("retrying"))["worker_id"] != worker_id(old):
+            old, new = new, old
+        old.send(signal.SIGSTOP)
+        self.addCleanup(old.send, signal.SIGCONT)
+        until(PATIENCE, "the takeover", lambda: placement(new, "source") == {worker_id(new): 1})
+        append(self.input, "a\n")
+        self.assertEqual(new.put("/connectors/source/config", {"connector.class": SOURCE, "file": self.input, "topic": "t"}).status, 200)
+        wait_for_records(self.platform.bootstrap, "t", 1)
+
+        def epoch():
+            described = self.platform.tool("transactions", "describe", "--transactional-id", "cluster-source-0").splitlines()
+            return int(described[1].split()[described[0].split().index("ProducerEpoch")])
+
+        def count(line):
+            return (old.output + new.output).count(f"{line} task source-0")
+
+        first_epoch, starts, stops = epoch(), count("Starting"), count("Stopping")
+        old.send(signal.SIGCONT)
+        until(PATIENCE, "the end of the old task", lambda: count("Stopping") > stops)
+        self.assertEqual(old.stop(), 0)
+        # Only a task that a rebalance has started since may have raised it.
+        self.assertLessEqual(epoch() - first_epoch, count("Starting") - starts)
 
     def test_an_interval_boundary_joins_polls_into_one_transaction(self):
         worker, bootstrap = self.start(exactly_once_source_support="enabled"), self.platform.bootstrap

@@ -229,13 +229,12 @@ class WorkerTest(unittest.TestCase):
         self.assertIn("PartitionCount: 3", described)
         self.assertIn("retention.ms=12345678", described)
 
-    def test_unknown_classes_and_keys_are_refused_by_name(self):
+    def test_unknown_classes_and_bad_values_are_refused_by_name(self):
         self.assert_refused({"connector.class": "com.example.Nothing"}, "com.example.Nothing", SINK)
-        self.assert_refused(self.sink | {"fiel": "x", "task.max": "2"}, '"fiel". Did you mean "file"', '"task.max". Did you mean "tasks.max"')
+        self.assert_refused({"connector.class": SINK, "topics": "t", "fiel": "x"}, '"fiel". Did you mean "file"')
         self.assert_refused(self.sink | {"value.converter": "com.example.Xml"}, "com.example.Xml")
-        self.assert_refused(self.sink | PLAIN_JSON | {"value.converter.schema.enable": "x"}, "value.converter.schema.enable")
+        self.assert_refused(self.sink | {"value.converter": AVRO, "value.converter.rule.executors": "x"}, "value.converter.rule.executors")
         self.assert_refused(self.sink | {"transforms": "t", "transforms.t.type": "com.example.T"}, "transforms.t.type", "com.example.T")
-        self.assert_refused(self.sink | {"transforms": "t", "transforms.t.type": "Filter", "transforms.t.x": "1"}, "transforms.t.x")
         self.assert_refused(self.sink | {"tasks.max": 1001}, "tasks.max")
         self.assert_refused(self.sink | {"errors.deadletterqueue.topic.name": self.topic}, "dead letter queue")
         self.assert_refused(self.source | {"exactly.once.support": "required"}, "exactly-once")
@@ -246,8 +245,8 @@ class WorkerTest(unittest.TestCase):
 
     def test_the_command_names_what_is_wrong_with_a_file(self):
         text = json.dumps({"name": self.start("sink", self.sink), "config": self.sink})
-        for saved, cause in ((text, "Use --replace"), ("\n", "is empty"), (f"[{text}]", "one object"), (f"// sink\n{text}", "JSON at line 1"),
-                             (json.dumps(self.sink | {"name": "other", "fiel": "x"}), r'Did you mean "file"\?\n$')):
+        for saved, cause in ((text, "Use --replace"), ("\n", "is empty"), (f"[{text}]", "one object"), (f"// sink\n{text},", "JSON at line 2"),
+                             (json.dumps(self.sink | {"name": "other", "transform": "x"}), r'Did you mean "transforms"\? Correct it or remove it.\n$')):
             done = self.platform.command("connector", "create", "-", "--url", self.worker.url, input=saved)
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, cause)

@@ -9,12 +9,23 @@
 namespace highwater::connect {
 namespace {
 
-// Empties the lines that begin with #, so that errors keep their line numbers. No JSON string spans lines.
-std::string without_comment_lines(std::string_view text) {
+// Where a # outside strings and other comments is. No JSON string spans lines.
+std::size_t start_of_comment(std::string_view line) {
+  bool is_in_string = false;
+  for (std::size_t at = 0; at < line.size() && (is_in_string || line[at] != '/'); ++at) {
+    if (line[at] == '#' && !is_in_string) return at;
+    if (line[at] == '"') is_in_string = !is_in_string;
+    if (line[at] == '\\') ++at;
+  }
+  return line.size();
+}
+
+// Keeps the line ends, so that errors name the right line.
+std::string without_hash_comments(std::string_view text) {
   std::string kept;
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-    if (!trim(line).starts_with('#')) kept += line;
+    kept += line.substr(0, start_of_comment(line));
     kept += text.substr(line.size(), 1);
     text.remove_prefix(std::min(text.size(), line.size() + 1));
   }
@@ -27,7 +38,7 @@ Result<Json> parse_connector_file(std::string_view bytes) {
   const auto saved = decode_saved_text(bytes);
   if (!saved) return std::unexpected(saved.error());
   Json json = Json::object();
-  const std::string blanked = without_comment_lines(saved->text);
+  const std::string blanked = without_hash_comments(saved->text);
   const std::string_view text = trim(blanked);
   if (text.empty()) return failure("the file is empty");
   // No key begins with these: it is JSON, possibly in an array, after a comment or in a Markdown fence.

@@ -1,5 +1,5 @@
 // A file that describes a connector: properties, a flat JSON object, or the JSON body of POST /connectors.
-// JSON may have comments: lines that begin with #, and those of C++.
+// JSON may have comments: from # or // to the end of the line, and between /* and */.
 #pragma once
 
 #include <string_view>
