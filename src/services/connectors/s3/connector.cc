@@ -25,6 +25,8 @@ std::vector<ConfigKey> s3_keys() {
                   "Copy what you need of the headers into the value before it reaches this sink.", "false"),
       refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
       refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
+      {"s3.endpoint", unused, unset, "store.url names the endpoint."},
+      {"aws.s3.endpoint", unused, unset, "store.url names the endpoint."},
       {"keys.format.class", unused, unset, "It belongs to store.kafka.keys."},
       {"headers.format.class", unused, unset, "It belongs to store.kafka.headers."},
       {"tombstone.encoded.partition", unused, unset, "Tombstones are not written."},
@@ -43,6 +45,9 @@ std::vector<ConfigKey> s3_keys() {
 void validate_s3(Config& config) {
   storage::validate_file_sink(config);
   s3::validate_access(config);
+  // Keys of other S3 sinks. Ignoring them would send the data to Amazon.
+  for (const char* key : {"s3.endpoint", "aws.s3.endpoint"})
+    if (!config.text(key).empty() && config.text("store.url").empty()) config.reject(key, "use store.url");
   if (config.text("s3.compression.type") != "none" && config.text("format.class").ends_with("AvroFormat"))
     config.reject("s3.compression.type", "Avro files are compressed with avro.codec");
   if (const std::string& extension = config.text("format.bytearray.extension");
