@@ -1,4 +1,4 @@
-"""The rule for a connector's keys, and the keys of the Java sinks that change what is written."""
+"""The rule for a connector's keys, and the keys of the Java sinks and transforms that change what is written."""
 
 import json
 import threading
@@ -6,9 +6,10 @@ import unittest
 
 from harness import BINARY
 
-from connect_api import JSON
+from connect_api import JSON, STRING
 from connector_lab import Lab, with_schema, worker_settings
 from connector_mocks import Bucket, FileSystem, Index, Mock, elasticsearch, hdfs, http_sink, numbered, s3
+from postgres import PROGRAMS, Postgres
 from services import Platform
 from waiting import PATIENCE
 
@@ -79,6 +80,24 @@ class Keys(unittest.TestCase):
         self.feed("older", http_sink(server.url) | {"transforms": "t", "transforms.t.type": "ReplaceField$Value", "transforms.t.blacklist": "card"},
                   [("a", {"n": 1, "card": 2})])
         self.assertEqual(self.lab.wait("the request", lambda: server.requests)[0].body, b'[{"n":1}]')
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_the_rows_of_an_outbox_table_become_messages(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE outbox (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload jsonb, at timestamptz);"
+                     """INSERT INTO outbox VALUES (1, 'order', 'a', '{"n": 1}', '2024-01-01 00:00:00.123456Z')""")
+        self.lab.create("outbox", database.source("outbox", "public.outbox") | {
+            "key.converter": STRING, "value.converter": JSON, "value.converter.schemas.enable": "false", "transforms": "o",
+            "transforms.o.type": "io.debezium.transforms.outbox.EventRouter", "transforms.o.table.expand.json.payload": "true",
+            "transforms.o.table.field.event.timestamp": "at"})
+        self.lab.wait_for_records("outbox.event.order", 1)
+        database.run("""UPDATE outbox SET aggregateid = 'x'; DELETE FROM outbox; INSERT INTO outbox VALUES (2, 'order', 'b', '{"n": [2]}', NULL)""")
+        records = self.lab.wait_for_records("outbox.event.order", 2)
+        self.assertEqual([(record["key"], record["headers"], record["payload"]) for record in records],
+                         [("a", ["id", "1"], '{"n":1}'), ("b", ["id", "2"], '{"n":[2]}')])
+        self.assertEqual(records[0]["ts"], 1704067200123)
+        self.assertIn("Skipping an update of the outbox table", self.lab.worker.output)
+        self.lab.delete_all()
 
     def test_elasticsearch_skips_only_the_kind_of_record_that_its_key_names(self):
         records = {"drop.invalid.message": ("true", ("", {"n": 0})), "behavior.on.malformed.documents": ("warn", ("b", {"fail": 400}))}

@@ -17,7 +17,7 @@ std::vector<ConfigKey> bulk_sink_keys() {
       {"connection.timeout.ms", int32, "10000", "Time to connect.", "", 1},
       {"read.timeout.ms", int32, "60000", "Time for a request.", "", 1},
       {"batch.size", int32, "2000", "Most actions in a bulk request.", "", 1, 1'000'000},
-      {"bulk.size.bytes", int32, "5242880", "Most bytes in a bulk request with several actions.", "", 1},
+      {"bulk.size.bytes", int32, "5242880", "Most bytes in a bulk request with several actions; -1 is any.", "", -1},
       {"write.method", string, "insert", "Replace documents, or merge fields into them.", "insert,upsert"},
       {"index.write.method", string, unset, "Another name of write.method.", "insert,upsert"},
       {"key.ignore", boolean, "false", "Use topic+partition+offset as the id instead of the key."},

@@ -44,7 +44,9 @@ class BulkSink final : public SinkTask {
         options_(document_options(config)),
         urls_(config.list("connection.url")),
         max_actions_(static_cast<std::size_t>(config.integer("batch.size"))),
-        max_bytes_(static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {}
+        max_bytes_(config.integer("bulk.size.bytes") < 0
+                       ? SIZE_MAX
+                       : static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {}
 
   TaskResult<> put(std::span<Record> records) override {
     for (; added_ < records.size(); ++added_) HW_TRY(add(records[added_]));

@@ -65,7 +65,7 @@ class RequestSink final : public SinkTask {
     const Record& first = records.front();
     if (first.value.value.is_null()) {
       const std::string& behavior = config_.text("behavior.on.null.values");
-      if (behavior == "fail") return context_.reject(first, "the value is null; see behavior.on.null.values");
+      if (behavior == "fail") return reject(first, "the value is null; see behavior.on.null.values");
       if (behavior == "log")
         context_.log().info("Ignoring the tombstone at {}-{} offset {}", first.origin->topic, first.origin->partition,
                             first.origin->offset);
@@ -85,9 +85,12 @@ class RequestSink final : public SinkTask {
     const std::string reason = web::describe(origin_of(url), *response);
     if (!blames_record(response->status) && !(response->status == 404 && pattern_.contains("${key}")))
       return fatal(reason);
-    if (records.size() > 1) return split(records, url);
+    return records.size() == 1 ? reject(records.front(), reason) : split(records, url);
+  }
+
+  TaskResult<> reject(const Record& record, std::string_view reason) {
     const bool fails = config_.text("behavior.on.error") == "fail";
-    return fails ? context_.reject(records.front(), reason) : context_.discard(records.front(), reason);
+    return fails ? context_.reject(record, reason) : context_.discard(record, reason);
   }
 
   // Finds the bad records of a batch.

@@ -25,6 +25,7 @@ std::vector<ConfigKey> s3_keys() {
                   "Copy what you need of the headers into the value before it reaches this sink.", "false"),
       refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
       refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
+      older_key("s3.sse.key", "s3.sse.customer.key"),
       {"s3.endpoint", unused, unset, "store.url names the endpoint."},
       {"aws.s3.endpoint", unused, unset, "store.url names the endpoint."},
       {"keys.format.class", unused, unset, "It belongs to store.kafka.keys."},
