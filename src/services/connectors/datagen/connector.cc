@@ -126,7 +126,7 @@ void add_datagen_connectors(std::vector<ConnectorClass>& classes) {
        .start_source = datagen::start_datagen,
        .supports_exactly_once = true,
        .validate_offset = datagen::validate_offset,
-       .other_topics = [](const Config& config) { return OtherTopics{.written = {config.text("kafka.topic")}}; }});
+       .written_topics = [](const Config& config) { return TopicName{config.text("kafka.topic")}; }});
 }
 
 }  // namespace highwater::connect
