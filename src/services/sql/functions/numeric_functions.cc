@@ -66,6 +66,12 @@ Value logarithm_to_base(const Call& call) {
   return Value::float64(base <= 0 || base == 1 ? std::nan("") : std::log(call.number(1)) / std::log(base));
 }
 
+// C gives 1 where Java gives NaN.
+Value power(const Call& call) {
+  const bool is_undefined = std::fabs(call.number(0)) == 1 && !std::isfinite(call.number(1));
+  return Value::float64(is_undefined ? std::nan("") : std::pow(call.number(0), call.number(1)));
+}
+
 Value random_double(const Call& /*call*/) {
   thread_local std::mt19937_64 generator{std::random_device()()};
   return Value::float64(static_cast<double>(generator() >> 11) * 0x1p-53);
@@ -108,8 +114,7 @@ constexpr auto numeric_table = std::to_array<ScalarFunction>({
     {"LOG(DOUBLE) DOUBLE", real_function<::logl>},
     {"LOG(DOUBLE, DOUBLE) DOUBLE", logarithm_to_base},
     {"PI() DOUBLE", [](const Call&) { return Value::float64(std::numbers::pi); }},
-    {"POWER(DOUBLE, DOUBLE) DOUBLE",
-     [](const Call& call) { return Value::float64(std::pow(call.number(0), call.number(1))); }},
+    {"POWER(DOUBLE, DOUBLE) DOUBLE", power},
     {"RADIANS(DOUBLE) DOUBLE", [](const Call& call) { return Value::float64(call.number(0) * radians_per_degree); }},
     {"RANDOM() DOUBLE", random_double, Evaluation::varying},
     {"ROUND(BIGINT) BIGINT", whole_as_bigint},
