@@ -48,8 +48,10 @@ void keep_worse(std::string& kept, const std::string& other, std::span<const std
 }
 
 void add_messages(std::vector<HostMessage>& kept, const Json& list, const std::string& host) {
-  for (const Json& item : list.items()) kept.push_back({item["time"].as_int().value_or(0), item["text"].text(), host});
-  std::ranges::stable_sort(kept, {}, &HostMessage::time_ms);
+  for (const Json& item : list.items()) {
+    const std::int64_t time = item["time"].as_int().value_or(0);
+    kept.insert(std::ranges::upper_bound(kept, time, {}, &HostMessage::time_ms), {time, item["text"].text(), host});
+  }
   if (kept.size() > max_messages) kept.erase(kept.begin(), kept.end() - max_messages);
 }
 
