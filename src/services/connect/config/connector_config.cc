@@ -69,9 +69,7 @@ void check_source(ConnectorConfig& config, const WorkerConfig& worker) {
   if (common.text("exactly.once.support") == "required") {
     if (worker.exactly_once != ExactlyOnce::enabled)
       config.errors.emplace("exactly.once.support", "This worker does not have exactly-once source support enabled.");
-    const auto resumes_exactly = config.type->resumes_exactly;
-    if (!config.type->supports_exactly_once || (resumes_exactly != nullptr && !resumes_exactly(config.own)))
-      common.reject("exactly.once.support", "The connector does not support it");
+    if (!config.type->supports_exactly_once) common.reject("exactly.once.support", "The connector does not support it");
   }
   if (common.text("transaction.boundary") == "connector" && !config.type->defines_transactions)
     common.reject("transaction.boundary", "The connector does not define transaction boundaries");
@@ -145,6 +143,9 @@ void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfi
   config.own = reader.read(config.type->keys, reader.rest(), "", "Connector");
   if (!config.type->is_sink()) check_topic(config.own, "topic", config.own.text("topic"));
   if (config.own.errors().empty() && config.type->validate != nullptr) config.type->validate(config.own);
+  if (config.common.text("exactly.once.support") == "required" && config.type->resumes_exactly != nullptr &&
+      !config.type->resumes_exactly(config.own))
+    config.errors.emplace("exactly.once.support", "The connector does not support it with these settings.");
   if (config.is_restricted) withhold_worker_identity(config);
   reader.collect(config.own);
 }
