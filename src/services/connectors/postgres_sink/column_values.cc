@@ -3,10 +3,14 @@
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <iterator>
+#include <map>
 
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::postgres_sink {
@@ -15,7 +19,22 @@ namespace {
 using datetime::floor_div;
 using datetime::floor_mod;
 
-enum class Form : std::uint8_t { plain, date, time, timestamp, duration, variable_decimal };
+using Kind = Target::Kind;
+
+constexpr std::size_t max_padded_bits = 65'536;
+constexpr std::string_view source_type_parameter = "__debezium.source.column.type";
+
+enum class Form : std::uint8_t {
+  plain,
+  date,
+  time,
+  timestamp,
+  zoned_timestamp,
+  duration,
+  variable_decimal,
+  bits,
+  point
+};
 
 struct LogicalType {
   std::string_view name;  // after "io.debezium."
@@ -25,7 +44,7 @@ struct LogicalType {
 };
 
 constexpr std::int64_t micro = 1'000'000;
-constexpr std::array<LogicalType, 14> debezium_types{{
+constexpr std::array<LogicalType, 17> debezium_types{{
     {"time.Date", "date", Form::date},
     {"time.Time", "time", Form::time, 1000},
     {"time.MicroTime", "time", Form::time, micro},
@@ -34,18 +53,22 @@ constexpr std::array<LogicalType, 14> debezium_types{{
     {"time.MicroTimestamp", "timestamp", Form::timestamp, micro},
     {"time.NanoTimestamp", "timestamp", Form::timestamp, 1000 * micro},
     {"time.MicroDuration", "interval", Form::duration},
-    {"time.ZonedTimestamp", "timestamptz"},
+    {"time.ZonedTimestamp", "timestamptz", Form::zoned_timestamp},
+    {"time.Interval", "interval"},
     {"time.ZonedTime", "timetz"},
     {"data.Uuid", "uuid"},
     {"data.Json", "json"},
     {"data.Xml", "xml"},
     {"data.VariableScaleDecimal", "numeric", Form::variable_decimal},
+    {"data.Bits", "varbit", Form::bits},
+    {"data.geometry.Point", "point", Form::point},
 }};
 
 // A record brings its own schema, so a name may come with any type.
 bool has_form(Type type, Form form) {
-  if (form == Form::plain) return type == Type::string;
-  return form == Form::variable_decimal ? type == Type::structure : serde::is_integer(type);
+  if (form == Form::plain || form == Form::zoned_timestamp) return type == Type::string;
+  if (form == Form::bits) return type == Type::bytes;
+  return form == Form::variable_decimal || form == Form::point ? type == Type::structure : serde::is_integer(type);
 }
 
 const LogicalType* logical_type(const Schema& schema, const Options& options) {
@@ -62,6 +85,21 @@ bool is_sql_array(const Schema& schema, const Options& options) {
   return !serde::is_container(schema.element().type()) || logical_type(schema.element(), options) != nullptr;
 }
 
+// The source sends a type without a mapping as the bytes of its text.
+bool holds_text(const Schema& bytes) {
+  const auto type = bytes.parameter(source_type_parameter);
+  return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&
+         !type->ends_with("BINARY");
+}
+
+// Nothing for bits of varying length.
+std::optional<std::size_t> fixed_length(const Schema& bits) {
+  const auto length = whole_number<std::size_t>(bits.parameter("length").value_or(""));
+  if (length == std::size_t{INT32_MAX} || bits.parameter(source_type_parameter).value_or("").ends_with("VARBIT"))
+    return std::nullopt;
+  return length;
+}
+
 void append_time(std::string& out, std::int64_t count, std::int64_t per_second) {
   const std::int64_t seconds = floor_div(count, per_second);
   fmt::format_to(std::back_inserter(out), "{:02}:{:02}:{:02}.{:09}", seconds / 3600, seconds / 60 % 60, seconds % 60,
@@ -73,6 +111,23 @@ void append_date(std::string& out, std::int64_t days, std::string_view time = {}
   const datetime::CivilDate date = datetime::civil_from_days(days);
   fmt::format_to(std::back_inserter(out), "{:04}-{:02}-{:02}{}{}", date.year > 0 ? date.year : 1 - date.year,
                  date.month, date.day, time, date.year > 0 ? "" : " BC");
+}
+
+void append_day(std::string& out, std::int64_t days) {
+  if (days != INT32_MAX && days != INT32_MIN) return append_date(out, days);
+  out += days > 0 ? "infinity" : "-infinity";
+}
+
+// ISO 8601 has a year 0 and signs, PostgreSQL has eras.
+void append_iso_timestamp(std::string& out, std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  const std::size_t year_end = text.find('-', 1);
+  const auto year = whole_number<std::int32_t>(text.substr(0, year_end));
+  if (year_end == std::string_view::npos || !year || *year > 0) {
+    out += text;
+    return;
+  }
+  fmt::format_to(std::back_inserter(out), "{:04}{} BC", 1 - std::int64_t{*year}, text.substr(year_end));
 }
 
 // A column without a time zone ignores the offset.
@@ -91,40 +146,6 @@ void append_timestamp(std::string& out, std::int64_t count, std::int64_t per_sec
   append_date(out, floor_div(seconds, 86'400), time);
 }
 
-void append_logical(std::string& out, const Value& value, const LogicalType& type) {
-  switch (type.form) {
-    case Form::plain:
-      out += value.as_string();
-      return;
-    case Form::date:
-      return append_date(out, value.as_int());
-    case Form::time:
-      return append_time(out, value.as_int(), type.per_second);
-    case Form::timestamp:
-      return append_timestamp(out, value.as_int(), type.per_second, {});
-    case Form::duration:
-      out += fmt::format("{} microseconds", value.as_int());
-      return;
-    case Form::variable_decimal: {
-      const auto number = value.size() == 2 && value[1].type() == Type::bytes
-                              ? serde::Decimal::from_bytes(value[1].as_string(), static_cast<int>(value[0].as_int()))
-                              : std::nullopt;
-      out += number ? number->to_string() : "malformed";  // which the server refuses
-    }
-  }
-}
-
-void append_array(std::string& out, const Value& array, const Schema& element, const Options& options) {
-  out += '{';
-  for (const Value& item : array.items()) {
-    if (&item != array.items().data()) out += ',';
-    std::string text;
-    if (!item.is_null()) append_column_text(text, item, element, options);
-    out += item.is_null() ? "NULL" : '"' + replace_all(replace_all(text, "\\", "\\\\"), "\"", "\\\"") + '"';
-  }
-  out += '}';
-}
-
 void append_hex(std::string& out, std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
   out += "\\x";
@@ -134,10 +155,195 @@ void append_hex(std::string& out, std::string_view bytes) {
   }
 }
 
+void append_quoted(std::string& out, std::string_view text) {
+  out += '"';
+  for (const char letter : text) {
+    if (letter == '"' || letter == '\\') out += '\\';
+    out += letter;
+  }
+  out += '"';
+}
+
+// `bytes` are little-endian.
+Result<void> append_bits(std::string& out, std::string_view bytes, std::size_t length) {
+  if (length > max_padded_bits) return failure(fmt::format("it has over {} bits", max_padded_bits));
+  const auto is_set = [&](std::size_t bit) { return bit / 8 < bytes.size() && (bytes[bit / 8] >> (bit % 8) & 1) != 0; };
+  std::size_t count = std::max(length, bytes.size() * 8);
+  while (count > length && !is_set(count - 1)) --count;
+  while (count > 0) out += is_set(--count) ? '1' : '0';
+  return {};
+}
+
+Result<void> append_point(std::string& out, const Value& point, const Schema& schema) {
+  const auto x = schema.field_index("x");
+  const auto y = schema.field_index("y");
+  if (!x || !y || !serde::is_number(point[*x].type()) || !serde::is_number(point[*y].type()))
+    return failure("it is a point without x and y");
+  out += fmt::format("({},{})", serde::double_text(point[*x].as_double()), serde::double_text(point[*y].as_double()));
+  return {};
+}
+
+// Other text is left to the server, which reads hstore's own syntax.
+Result<void> append_hstore(std::string& out, std::string_view text) {
+  const auto object = Json::parse(text);
+  if (!object || !object->is_object()) {
+    out += text;
+    return {};
+  }
+  for (const Json::Member& member : object->members()) {
+    if (member.value.is_array() || member.value.is_object()) return failure("hstore cannot hold nested values");
+    if (&member != object->members().data()) out += ',';
+    append_quoted(out, member.key);
+    out += member.value.is_null() ? "=>NULL" : "=>";
+    if (!member.value.is_null()) append_quoted(out, member.value.text());
+  }
+  return {};
+}
+
+Result<void> append_string(std::string& out, std::string_view text, Kind kind) {
+  if (kind == Kind::hstore) return append_hstore(out, text);
+  // As decimal.handling.mode=string spells them.
+  if (kind == Kind::number && text == "POSITIVE_INFINITY") text = "Infinity";
+  if (kind == Kind::number && text == "NEGATIVE_INFINITY") text = "-Infinity";
+  out += text;
+  return {};
+}
+
+Result<void> append_variable_decimal(std::string& out, const Value& value) {
+  const auto number = value.size() == 2 && serde::is_integer(value[0].type()) && value[1].type() == Type::bytes
+                          ? serde::Decimal::from_bytes(value[1].as_string(), static_cast<int>(value[0].as_int()))
+                          : std::nullopt;
+  if (!number) return failure("it is no decimal number, or has too many digits");
+  out += number->to_string();
+  return {};
+}
+
+Result<void> append_plain(std::string& out, const Value& value, const Schema& schema, Kind kind,
+                          const Options& options) {
+  switch (schema.type()) {
+    case Type::date:
+      append_day(out, value.as_int());
+      break;
+    case Type::time:
+      append_time(out, value.as_int(), 1000);
+      break;
+    case Type::timestamp:
+      append_timestamp(out, value.as_int(), 1000, options.zone);
+      break;
+    case Type::float32:
+      serde::append_float(out, static_cast<float>(value.as_double()));
+      break;
+    case Type::float64:
+      serde::append_double(out, value.as_double());
+      break;
+    case Type::decimal:
+      out += value.as_decimal().to_string();
+      break;
+    case Type::string:
+      return append_string(out, value.as_string(), kind);
+    case Type::bytes:
+      if (kind != Kind::bytea && (kind != Kind::text || holds_text(schema)))
+        return append_string(out, value.as_string(), kind);
+      append_hex(out, value.as_string());
+      break;
+    case Type::boolean:
+      if (kind == Kind::bit || kind == Kind::varbit) return append_string(out, value.as_bool() ? "1" : "0", kind);
+      [[fallthrough]];
+    case Type::null:
+    case Type::int8:
+    case Type::int16:
+    case Type::int32:
+    case Type::int64:
+    case Type::array:
+    case Type::map:
+    case Type::structure:
+      if (kind == Kind::hstore) {
+        std::string json;
+        serde::append_json(json, value, schema);
+        return append_hstore(out, json);
+      }
+      serde::append_json(out, value, schema);
+  }
+  return {};
+}
+
+Result<void> append_logical(std::string& out, const Value& value, const Schema& schema, const LogicalType& type,
+                            Kind kind, const Options& options) {
+  switch (type.form) {
+    case Form::date:
+      append_day(out, value.as_int());
+      return {};
+    case Form::time:
+      append_time(out, value.as_int(), type.per_second);
+      return {};
+    case Form::timestamp:
+      append_timestamp(out, value.as_int(), type.per_second, {});
+      return {};
+    case Form::duration:
+      out += fmt::format("{} microseconds", value.as_int());
+      return {};
+    case Form::variable_decimal:
+      return append_variable_decimal(out, value);
+    case Form::zoned_timestamp:
+      if (kind != Kind::other) break;
+      append_iso_timestamp(out, value.as_string());
+      return {};
+    case Form::bits:
+      if (kind == Kind::bytea) break;
+      if (kind == Kind::number || kind == Kind::money || kind == Kind::json) return failure("bits are no number");
+      return append_bits(out, value.as_string(), kind == Kind::varbit ? 0 : fixed_length(schema).value_or(0));
+    case Form::point:
+      if (kind == Kind::other) return append_point(out, value, schema);
+      break;
+    case Form::plain:
+      break;
+  }
+  return append_plain(out, value, schema, kind, options);
+}
+
+Result<void> append_array(std::string& out, const Value& array, const Schema& element, Target target,
+                          const Options& options) {
+  out += '{';
+  std::string text;
+  for (const Value& item : array.items()) {
+    if (&item != array.items().data()) out += ',';
+    if (item.is_null()) {
+      out += "NULL";
+      continue;
+    }
+    text.clear();
+    HW_TRY(append_column_text(text, item, element, target, options));
+    append_quoted(out, text);
+  }
+  out += '}';
+  return {};
+}
+
+// In many locales, money reads a dot as a separator of thousands.
+void localize_money(std::string& out, std::size_t start, char decimal_point) {
+  const auto number = serde::Decimal::parse(std::string_view(out).substr(start));
+  if (number) out.replace(start, std::string::npos, replace_all(number->to_string(), ".", {&decimal_point, 1}));
+}
+
 }  // namespace
 
+Kind Target::kind_of(std::string_view output_function) {
+  const std::map<std::string_view, Kind> kinds{
+      {"textout", Kind::text},     {"varcharout", Kind::text},   {"bpcharout", Kind::text},
+      {"json_out", Kind::json},    {"jsonb_out", Kind::json},    {"byteaout", Kind::bytea},
+      {"bit_out", Kind::bit},      {"varbit_out", Kind::varbit}, {"int2out", Kind::number},
+      {"int4out", Kind::number},   {"int8out", Kind::number},    {"numeric_out", Kind::number},
+      {"float4out", Kind::number}, {"float8out", Kind::number},  {"cash_out", Kind::money},
+      {"hstore_out", Kind::hstore}};
+  const auto found = kinds.find(output_function);
+  return found == kinds.end() ? Kind::other : found->second;
+}
+
 std::string column_type(const Schema& schema, const Options& options) {
-  if (const LogicalType* type = logical_type(schema, options)) return type->column_type;
+  if (const LogicalType* type = logical_type(schema, options)) {
+    const auto length = type->form == Form::bits ? fixed_length(schema) : std::nullopt;
+    return length ? fmt::format("bit({})", *length) : type->column_type;
+  }
   if (is_sql_array(schema, options)) return column_type(schema.element(), options) + "[]";
   switch (schema.type()) {
     case Type::boolean:
@@ -164,7 +370,7 @@ std::string column_type(const Schema& schema, const Options& options) {
     case Type::string:
       return "text";
     case Type::bytes:
-      return "bytea";
+      return holds_text(schema) ? "text" : "bytea";
     case Type::null:
     case Type::array:
     case Type::map:
@@ -174,39 +380,15 @@ std::string column_type(const Schema& schema, const Options& options) {
   return "jsonb";
 }
 
-void append_column_text(std::string& out, const Value& value, const Schema& schema, const Options& options) {
-  if (const LogicalType* type = logical_type(schema, options)) return append_logical(out, value, *type);
-  if (is_sql_array(schema, options)) return append_array(out, value, schema.element(), options);
-  switch (schema.type()) {
-    case Type::date:
-      return append_date(out, value.as_int());
-    case Type::time:
-      return append_time(out, value.as_int(), 1000);
-    case Type::timestamp:
-      return append_timestamp(out, value.as_int(), 1000, options.zone);
-    case Type::float32:
-      return serde::append_float(out, static_cast<float>(value.as_double()));
-    case Type::float64:
-      return serde::append_double(out, value.as_double());
-    case Type::decimal:
-      out += value.as_decimal().to_string();
-      return;
-    case Type::string:
-      out += value.as_string();
-      return;
-    case Type::bytes:
-      return append_hex(out, value.as_string());
-    case Type::null:
-    case Type::boolean:
-    case Type::int8:
-    case Type::int16:
-    case Type::int32:
-    case Type::int64:
-    case Type::array:
-    case Type::map:
-    case Type::structure:
-      return serde::append_json(out, value, schema);
-  }
+Result<void> append_column_text(std::string& out, const Value& value, const Schema& schema, Target target,
+                                const Options& options) {
+  if (is_sql_array(schema, options)) return append_array(out, value, schema.element(), target, options);
+  const std::size_t start = out.size();
+  const LogicalType* type = logical_type(schema, options);
+  HW_TRY(type == nullptr ? append_plain(out, value, schema, target.kind, options)
+                         : append_logical(out, value, schema, *type, target.kind, options));
+  if (target.kind == Kind::money) localize_money(out, start, target.decimal_point);
+  return {};
 }
 
 }  // namespace highwater::connect::postgres_sink

@@ -1,4 +1,5 @@
 // The keys of Confluent's and Debezium's JDBC sinks.
+#include "services/connectors/postgres/placeholder.h"
 #include "services/connectors/postgres_sink/options.h"
 #include "services/connectors/postgres_sink/sink.h"
 
@@ -9,51 +10,75 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
   using enum KeyType;
   keys.insert(keys.begin(),
               {
-                  {"connection.url", string, required, "jdbc:postgresql://HOST:PORT/DATABASE"},
-                  {"connection.password", password, unset, "The user's password."},
                   {"insert.mode", string, "insert", "The statement for a record.", "insert,upsert,update"},
                   {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
-                  {"table.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE."},
-                  {"batch.size", int32, "3000", "Most records in a transaction.", "", 1},
+                  {"batch.size", int32, "3000", "Most records in a transaction."},
+                  {"unavailable.value.placeholder", string, postgres::default_placeholder,
+                   "A column with this value keeps the one that it has."},
+                  {"highwater.missing.row.timeout.ms", int32, "30000",
+                   "How long such a record waits for a delete if its row is missing."},
               });
   return keys;
 }
 
 std::vector<ConfigKey> confluent_jdbc_keys() {
   using enum KeyType;
-  return with_table_sink_keys({
-      {"connection.user", string, unset, "The database user."},
+  auto keys = with_table_sink_keys({
+      {"table.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE."},
       {"pk.mode", string, "none", "Where the primary key comes from.", "none,kafka,record_key,record_value"},
       {"pk.fields", list, unset, "The fields of the primary key; by default all."},
       {"fields.whitelist", list, unset, "The fields of the value to write; by default all."},
       {"auto.create", boolean, "false", "Create missing tables."},
       {"auto.evolve", boolean, "false", "Add missing columns."},
-      {"quote.sql.identifiers", string, "always", "With never, names are written in lower case.", "always,never"},
-      {"db.timezone", string, "UTC", "The zone of timestamp columns without one."},
-      {"dialect.name", string, unset, "Only PostgreSQL is supported.", "PostgreSqlDatabaseDialect"},
+      {"replace.null.with.default", boolean, "false", "Write the default of a field's schema in place of null."},
+      refused_key("timestamp.fields.list", "Use the transform TimestampConverter, or Debezium's class."),
+      {"timestamp.precision.mode", unused, unset, "It belongs to timestamp.fields.list."},
+      {"date.timezone", unused, unset, "db.timezone never moves a date."},
       {"table.types", unused, unset, "Any table or view is written."},
+      {"mssql.use.merge.holdlock", unused, unset, "It is for SQL Server."},
+      refused_key("trim.sensitive.log", "PostgreSQL's errors, which may quote a value, are logged.", "false"),
       {"max.retries", unused, unset, "errors.retry.timeout decides."},
-      {"connection.attempts", unused, unset, "errors.retry.timeout decides."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
-      {"connection.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
   });
+  jdbc::add_confluent_address_keys(keys);
+  return keys;
 }
 
 std::vector<ConfigKey> debezium_jdbc_keys() {
   using enum KeyType;
-  return with_table_sink_keys({
+  auto keys = with_table_sink_keys({
       {"connection.username", string, unset, "The database user."},
-      {"primary.key.mode", string, "none", "Where the primary key comes from.", "none,kafka,record_key,record_value"},
+      {"collection.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE, with ${topic} and ${source.FIELD}."},
+      older_key("table.name.format", "collection.name.format"),
+      {"primary.key.mode", string, "none", "Where the primary key comes from.",
+       "none,kafka,record_key,record_value,record_header"},
       {"primary.key.fields", list, unset, "The fields of the primary key; by default all."},
-      {"field.include.list", list, unset, "The fields of the value to write; by default all."},
-      {"collection.name.format", string, unset, "Another name of table.name.format."},
+      {"field.include.list", list, unset, "The FIELD or TOPIC:FIELD to write; by default all."},
+      {"field.exclude.list", list, unset, "The FIELD or TOPIC:FIELD to leave out."},
+      {"truncate.enabled", boolean, "false", "A truncate event empties the table."},
       {"schema.evolution", string, "none", "With basic, create tables and add columns.", "none,basic"},
       {"quote.identifiers", boolean, "false", "With false, names are written in lower case."},
       {"use.time.zone", string, "UTC", "The zone of timestamp columns without one."},
-      {"connection.pool.", unused, unset, "A task has one connection."},
-      {"flush.max.retries", unused, unset, "errors.retry.timeout decides."},
+      older_key("database.time_zone", "use.time.zone"),
+      refused_key("collection.naming.strategy", "Use collection.name.format or the transform RegexRouter.",
+                  "io.debezium.sink.naming.DefaultCollectionNamingStrategy,"
+                  "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"),
+      older_key("table.naming.strategy", "collection.naming.strategy"),
+      refused_key("column.naming.strategy", "Use the transform ReplaceField.",
+                  "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy"),
+      refused_key("collection.table.format", "Use ${source.table} in collection.name.format.", "${table}"),
+      refused_key("cloud.events.schema.name.pattern", "Send Debezium's events without the CloudEvents converter."),
+      refused_key("hibernate.default_schema", "Name the schema in collection.name.format."),
+      refused_key("hibernate.connection.", "Put the parameter into connection.url."),
+      {"hibernate.", unused, unset, "The sink writes its own SQL."},
+      {"use.reduction.buffer", unused, unset, "Every change is applied, in order."},
       {"flush.retry.delay.ms", unused, unset, "errors.retry.delay.max.ms decides."},
   });
+  jdbc::add_address_keys(keys);
+  add_unused_keys(keys, {"connection.pool.", "connection.provider"}, "A task has one connection.");
+  add_unused_keys(keys, {"flush.max.retries", "connection.restart.on.errors"}, "errors.retry.timeout decides.");
+  add_unused_keys(keys, {"dialect.", "openlineage.integration."}, "");
+  return keys;
 }
 
 void validate_table_sink(Config& config) { postgres_sink::read_options(config); }

@@ -4,10 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "services/connectors/postgres/connection.h"
+#include "services/connectors/jdbc/address.h"
 #include "services/datetime/time_zone.h"
 
 namespace highwater::connect::postgres_sink {
@@ -16,15 +15,19 @@ enum class InsertMode : std::uint8_t { insert, upsert, update };
 enum class KeyMode : std::uint8_t { none, kafka, record_key, record_value };
 
 struct Options {
-  postgres::Settings connection;
-  std::string search_path;
+  jdbc::Address address;
   bool is_debezium = false;  // reads change events and Debezium's logical types
   InsertMode insert_mode = InsertMode::insert;
   KeyMode key_mode = KeyMode::none;
   std::vector<std::string> key_fields;
-  std::vector<std::string> included_fields;  // empty: all
+  std::vector<std::string> included_fields;  // FIELD or TOPIC:FIELD; empty: all
+  std::vector<std::string> excluded_fields;
   std::string table_format = "${topic}";
+  std::string placeholder;  // of an unchanged TOAST value; empty: none
+  Milliseconds missing_row_timeout{0};
   bool deletes = false;
+  bool truncates = false;
+  bool replaces_null = false;  // with the default of the field's schema
   bool creates_tables = false;
   bool adds_columns = false;
   bool keeps_case = true;
@@ -34,7 +37,5 @@ struct Options {
 
 // Rejects the keys that are wrong.
 Options read_options(Config& config);
-// jdbc:postgresql://host:port,host:port/database?name=value. An error quotes no value.
-Result<postgres::Settings> parse_jdbc_url(std::string_view url);
 
 }  // namespace highwater::connect::postgres_sink

@@ -1,22 +1,25 @@
 #include "services/connectors/postgres_sink/sink.h"
 
 #include <algorithm>
-#include <map>
+#include <chrono>
 #include <vector>
 
 #include "foundation/base/try.h"
 #include "services/connectors/postgres_sink/database.h"
+#include "services/connectors/postgres_sink/missing_rows.h"
+#include "services/connectors/postgres_sink/planner.h"
 
 namespace highwater::connect::postgres_sink {
 namespace {
 
-constexpr std::size_t max_statements = 1000;
+constexpr std::size_t max_statements = 1000;  // before a put(), which may add one for each record
+constexpr std::string_view missing_row =
+    "the source did not send an unchanged large value, and the table has no row with it; take a snapshot, or give the "
+    "source's table REPLICA IDENTITY FULL";
 
-struct Planned {
-  Schema key;
-  std::optional<Schema> row;
-  Statement statement;
-};
+std::int64_t steady_ms() {
+  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
+}
 
 class TableSink final : public SinkTask {
  public:
@@ -29,68 +32,55 @@ class TableSink final : public SinkTask {
 
   TaskResult<> put(std::span<Record> records) override {
     if (unwritten_.empty()) HW_TRY(plan(records));
-    return write();
+    HW_TRY(write());
+    for (; !missing_.empty() && missing_.oldest_deadline_ms() <= steady_ms(); missing_.drop_oldest())
+      HW_TRY(context_.reject(missing_.oldest(), missing_row));
+    return {};
+  }
+
+  Milliseconds idle_limit() const override {
+    if (missing_.empty()) return Milliseconds::max();
+    return Milliseconds(std::max<std::int64_t>(0, missing_.oldest_deadline_ms() - steady_ms()));
+  }
+
+  TaskResult<> flush(kafka::Offsets& offsets) override {
+    missing_.hold_back(offsets);
+    return {};
+  }
+
+  TaskResult<> drain(const kafka::Partition& partition) override {
+    for (const Record& record : missing_.take(partition)) HW_TRY(context_.reject(record, missing_row));
+    return {};
+  }
+
+  void close(const kafka::Partitions& removed) override {
+    for (const kafka::Partition& partition : removed) missing_.take(partition);
   }
 
  private:
   TaskResult<> plan(std::span<const Record> records) {
-    if (planned_.size() > max_statements) {
+    if (planner_.statement_count() > max_statements) {
       database_.reset();
-      planned_.clear();
+      planner_.clear();
     }
     changes_.clear();
-    parameters_.text.clear();
-    parameters_.starts.clear();
     for (const Record& record : records) {
-      const auto added = add(record);
-      if (added) continue;
-      if (auto skipped = context_.reject(record, added.error().text); !skipped) return skipped;
+      const auto change = planner_.plan(record);
+      if (!change) HW_TRY(context_.reject(record, change.error().text));
+      if (change && *change) changes_.push_back(**change);
     }
     unwritten_ = changes_;
     return {};
-  }
-
-  Result<void> add(const Record& record) {
-    const Schema* schema = &record.value.schema;
-    const Value* row = &record.value.value;
-    if (options_.is_debezium && !row->is_null() && schema->name().ends_with(".Envelope")) {
-      const auto after = schema->field_index("after");
-      const auto operation = schema->field_index("op");
-      if (!after || !operation) return failure("the change event has no after or op field");
-      if ((*row)[*operation].as_string() == "t") return failure("truncate events are not supported");
-      schema = &schema->fields()[*after].schema;
-      row = &(*row)[*after];
-    }
-    if (row->is_null() && !options_.deletes) {
-      if (options_.is_debezium) return {};
-      return failure("the value is null; see delete.enabled");
-    }
-    if (options_.key_mode == KeyMode::record_key && record.key.value.is_null()) return failure("the key is null");
-    const auto statement = statement_for(record, row->is_null() ? nullptr : schema);
-    if (!statement) return std::unexpected(statement.error());
-    const std::size_t first = parameters_.starts.size();
-    if (auto appended = append_parameters(parameters_, **statement, record, *row, options_); !appended) return appended;
-    changes_.push_back({&record, *statement, first});
-    return {};
-  }
-
-  Result<const Statement*> statement_for(const Record& record, const Schema* row) {
-    for (auto [entry, end] = planned_.equal_range(record.topic); entry != end; ++entry) {
-      const Planned& known = entry->second;
-      if (known.key == record.key.schema && (row == nullptr ? !known.row : known.row == *row)) return &known.statement;
-    }
-    auto statement = Statement::plan(record, row, options_);
-    if (!statement) return std::unexpected(statement.error());
-    Planned planned{record.key.schema, row == nullptr ? std::nullopt : std::optional(*row), std::move(*statement)};
-    return &planned_.emplace(record.topic, std::move(planned))->second.statement;
   }
 
   // Transactions shrink around a refused change and then grow again, so many refusals do not cost quadratic time.
   TaskResult<> write() {
     for (std::size_t limit = options_.batch_size; !unwritten_.empty();) {
       const std::size_t count = std::min(limit, unwritten_.size());
-      HW_ASSIGN(const std::optional<Refusal> refusal, write_transaction(unwritten_.first(count)));
+      HW_ASSIGN(const Outcome outcome, write_transaction(unwritten_.first(count)));
+      const std::optional<Refusal>& refusal = outcome.refusal;
       if (!refusal) {
+        note_missing_rows(unwritten_.first(count), outcome.unmatched);
         unwritten_ = unwritten_.subspan(count);
         limit = std::min(options_.batch_size, 2 * count);
       } else if (count > 1 && refusal->index != 0) {
@@ -104,9 +94,21 @@ class TableSink final : public SinkTask {
     return {};
   }
 
-  TaskResult<std::optional<Refusal>> write_transaction(std::span<const Change> changes) {
+  void note_missing_rows(std::span<const Change> written, std::span<const std::size_t> unmatched) {
+    if (missing_.empty() && unmatched.empty()) return;
+    const std::int64_t deadline_ms = steady_ms() + options_.missing_row_timeout.count();
+    for (std::size_t index = 0; index < written.size(); ++index) {
+      if (std::ranges::binary_search(unmatched, index)) {
+        missing_.on_unmatched(written[index], deadline_ms);
+      } else {
+        missing_.on_applied(written[index]);
+      }
+    }
+  }
+
+  TaskResult<Outcome> write_transaction(std::span<const Change> changes) {
     const auto connected = database_ ? TaskResult<>() : connect();
-    auto outcome = database_ ? database_->write(changes, parameters_) : std::unexpected(connected.error());
+    auto outcome = database_ ? database_->write(changes) : std::unexpected(connected.error());
     if (outcome || !outcome.error().is_retriable()) return outcome;
     database_.reset();
     return repeatable(outcome.error().text);
@@ -114,11 +116,11 @@ class TableSink final : public SinkTask {
 
   Options options_;
   SinkContext& context_;
-  std::multimap<std::string, Planned> planned_;  // by topic
+  Planner planner_{options_};
   std::optional<Database> database_;
   std::vector<Change> changes_;
   std::span<const Change> unwritten_;  // of changes_; a repeated put() continues with them
-  Parameters parameters_;
+  MissingRows missing_;
 };
 
 }  // namespace

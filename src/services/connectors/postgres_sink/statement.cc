@@ -5,14 +5,16 @@
 #include <algorithm>
 #include <set>
 
+#include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 #include "http/message.h"
-#include "services/connectors/postgres_sink/column_values.h"
+#include "services/connectors/postgres/placeholder.h"
 
 namespace highwater::connect::postgres_sink {
 namespace {
 
 using postgres::quote_name;
+using Action = Statement::Action;
 using Source = Column::Source;
 
 constexpr std::size_t max_columns = 1600;
@@ -24,19 +26,27 @@ Result<std::string> checked_name(std::string_view name, const Options& options) 
   return options.keeps_case ? std::string(name) : http::to_lower(name);
 }
 
-Result<std::string> table_of(const std::string& topic, const Options& options) {
-  const std::string name =
-      replace_all(options.table_format, "${topic}", options.is_debezium ? replace_all(topic, ".", "_") : topic);
-  const auto parts = http::split_list(name, '.');
-  if (parts.empty() || parts.size() > 3)
-    return failure(fmt::format("{} is not TABLE or SCHEMA.TABLE", printable(name)));
-  std::string quoted;
-  for (const std::string_view part : parts) {
-    const auto checked = checked_name(part, options);
-    if (!checked) return checked;
-    quoted += (quoted.empty() ? "" : ".") + quote_name(*checked);
+// Replaces each ${source.FIELD} with that field of the change event.
+Result<std::string> with_source_fields(std::string_view format, const TypedValue& event) {
+  constexpr std::string_view opening = "${source.";
+  std::string name;
+  for (std::size_t at = 0; (at = format.find(opening)) != std::string_view::npos;) {
+    name += format.substr(0, at);
+    format.remove_prefix(at + opening.size());
+    const std::string_view field = format.substr(0, format.find('}'));
+    format.remove_prefix(std::min(format.size(), field.size() + 1));
+    const auto source = event.schema.field_index("source");
+    const auto index = source ? event.schema.fields()[*source].schema.field_index(field) : std::nullopt;
+    if (!index || event.value.is_null() || event.value[*source].is_null() ||
+        event.value[*source][*index].type() != Type::string)
+      return failure(fmt::format("the record has no field source.{} for the table's name", field));
+    name += event.value[*source][*index].as_string();
   }
-  return quoted;
+  return name.append(format);
+}
+
+bool is_listed(const std::vector<std::string>& list, const std::string& topic, const std::string& field) {
+  return std::ranges::count(list, field) > 0 || std::ranges::count(list, topic + ":" + field) > 0;
 }
 
 Result<std::vector<Column>> named_fields(const Schema& schema, const std::vector<std::string>& names, Source source) {
@@ -49,15 +59,14 @@ Result<std::vector<Column>> named_fields(const Schema& schema, const std::vector
   return columns;
 }
 
-Result<std::vector<Column>> key_columns(const Record& record, const Schema* row, const Options& options) {
+Result<std::vector<Column>> key_columns(const Record& record, const Schema& row, const Options& options) {
   const std::vector<std::string>& names = options.key_fields;
   if (options.key_mode == KeyMode::kafka) {
     return std::vector<Column>{{names[0], Type::string, Source::topic},
                                {names[1], Type::int32, Source::partition},
                                {names[2], Type::int64, Source::offset}};
   }
-  if (options.key_mode == KeyMode::record_value && row != nullptr)
-    return named_fields(*row, names, Source::value_field);
+  if (options.key_mode == KeyMode::record_value) return named_fields(row, names, Source::value_field);
   if (options.key_mode != KeyMode::record_key) return std::vector<Column>();
   const Schema& key = record.key.schema;
   if (key.type() == Type::structure && !key.fields().empty()) return named_fields(key, names, Source::key_field);
@@ -81,10 +90,12 @@ std::string change_sql(const Statement& statement, InsertMode mode) {
   const std::size_t keys = statement.key_count;
   const std::size_t all = statement.columns.size();
   const std::string condition = joined(statement, 0, keys, "{0} = ${1}", " AND ");
-  if (statement.is_delete) return fmt::format("DELETE FROM {} WHERE {}", statement.table, condition);
+  if (statement.action == Action::truncate) return "TRUNCATE " + statement.table;
+  if (statement.action == Action::remove) return fmt::format("DELETE FROM {} WHERE {}", statement.table, condition);
   if (mode == InsertMode::update)
     return fmt::format("UPDATE {} SET {} WHERE {}", statement.table,
-                       joined(statement, keys == all ? 0 : keys, all, "{0} = ${1}"), condition);
+                       keys == all ? joined(statement, 0, 1, "{0} = {0}") : joined(statement, keys, all, "{0} = ${1}"),
+                       condition);
   std::string sql = fmt::format("INSERT INTO {} ({}) VALUES ({})", statement.table, joined(statement, 0, all, "{0}"),
                                 joined(statement, 0, all, "${1}"));
   if (mode == InsertMode::insert) return sql;
@@ -93,18 +104,23 @@ std::string change_sql(const Statement& statement, InsertMode mode) {
 }
 
 std::string column_definition(const Column& column, const Options& options) {
-  std::string definition = quote_name(column.name) + " " + column_type(column.schema, options);
+  const std::string type = column_type(column.schema, options);
+  std::string definition = quote_name(column.name) + " " + type;
+  const Target target{type.starts_with("bytea") ? Target::Kind::bytea : Target::Kind::other};
+  const Value& preset = column.schema.default_value();
   std::string text;
-  if (column.schema.default_value().is_null()) return definition;
-  append_column_text(text, column.schema.default_value(), column.schema, options);
-  return text.contains('\0') ? definition : definition + " DEFAULT " + postgres::quote_text(text);
+  if (preset.is_null() || !append_column_text(text, preset, column.schema, target, options) || text.contains('\0'))
+    return definition;
+  return definition + " DEFAULT " + jdbc::literal(text);
 }
 
-Value value_of(const Column& column, const Record& record, const Value& row) {
+}  // namespace
+
+Value Column::value_in(const Record& record, const Value& row) const {
   const auto field_of = [&](const Value& structure) {
-    return column.field < structure.items().size() ? structure[column.field] : Value();
+    return field < structure.items().size() ? structure[field] : Value();
   };
-  switch (column.source) {
+  switch (source) {
     case Source::key:
       return record.key.value;
     case Source::key_field:
@@ -121,22 +137,39 @@ Value value_of(const Column& column, const Record& record, const Value& row) {
   return {};
 }
 
-}  // namespace
+Result<std::string> table_of(const Record& record, const Options& options) {
+  const std::string topic = options.is_debezium ? replace_all(record.topic, ".", "_") : record.topic;
+  HW_ASSIGN(const std::string name,
+            with_source_fields(replace_all(options.table_format, "${topic}", topic), record.value));
+  const auto parts = http::split_list(name, '.');
+  if (parts.empty() || parts.size() > 3)
+    return failure(fmt::format("{} is not TABLE or SCHEMA.TABLE", printable(name)));
+  std::string quoted;
+  for (const std::string_view part : parts) {
+    HW_ASSIGN(const std::string checked, checked_name(part, options));
+    quoted += (quoted.empty() ? "" : ".") + quote_name(checked);
+  }
+  return quoted;
+}
 
-Result<Statement> Statement::plan(const Record& record, const Schema* row, const Options& options) {
-  if (row != nullptr && row->type() != Type::structure)
+Result<Statement> Statement::plan(Action action, std::string table, const Record& record, const Schema& row,
+                                  const Options& options) {
+  Statement statement{.action = action, .table = std::move(table)};
+  if (action == Action::truncate) {
+    statement.sql = change_sql(statement, options.insert_mode);
+    return statement;
+  }
+  if (action == Action::write && row.type() != Type::structure)
     return failure("the value must be a struct with a schema; for JSON, set value.converter.schemas.enable=true");
-  auto table = table_of(record.topic, options);
-  if (!table) return std::unexpected(table.error());
-  auto keys = key_columns(record, row, options);
-  if (!keys) return std::unexpected(keys.error());
-  Statement statement{
-      .table = std::move(*table), .columns = *keys, .key_count = keys->size(), .is_delete = row == nullptr};
-  for (std::size_t i = 0; row != nullptr && i < row->fields().size(); ++i) {
-    const serde::Field& field = row->fields()[i];
-    const bool is_included =
-        options.included_fields.empty() || std::ranges::count(options.included_fields, field.name) > 0;
-    if (is_included && std::ranges::count(*keys, field.name, &Column::name) == 0)
+  HW_ASSIGN(const std::vector<Column> keys, key_columns(record, row, options));
+  statement.columns = keys;
+  statement.key_count = keys.size();
+  for (std::size_t i = 0; action == Action::write && i < row.fields().size(); ++i) {
+    const serde::Field& field = row.fields()[i];
+    const bool is_included = options.included_fields.empty()
+                                 ? !is_listed(options.excluded_fields, record.topic, field.name)
+                                 : is_listed(options.included_fields, record.topic, field.name);
+    if (is_included && std::ranges::count(keys, field.name, &Column::name) == 0)
       statement.columns.push_back({field.name, field.schema, Source::value_field, i});
   }
   if (statement.columns.empty() || statement.columns.size() > max_columns)
@@ -147,9 +180,21 @@ Result<Statement> Statement::plan(const Record& record, const Schema* row, const
     if (!name) return std::unexpected(name.error());
     if (!names.insert(*name).second) return failure(fmt::format("two fields are the column {}", printable(*name)));
     column.name = std::move(*name);
+    if (column.source == Source::value_field && !options.placeholder.empty())
+      column.unavailable = postgres::unavailable_value(column.schema, options.placeholder);
   }
   statement.sql = change_sql(statement, options.insert_mode);
   return statement;
+}
+
+Statement Statement::without(std::span<const std::size_t> omitted, const Options& options) const {
+  Statement update{.action = options.insert_mode == InsertMode::upsert ? Action::amend : Action::write,
+                   .table = table,
+                   .key_count = key_count};
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    if (!std::ranges::binary_search(omitted, i)) update.columns.push_back(columns[i]);
+  update.sql = change_sql(update, InsertMode::update);
+  return update;
 }
 
 std::string create_table_sql(const Statement& statement, const Options& options) {
@@ -166,16 +211,19 @@ std::string add_column_sql(const Statement& statement, const Column& column, con
   return fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", statement.table, column_definition(column, options));
 }
 
-Result<void> append_parameters(Parameters& parameters, const Statement& statement, const Record& record,
-                               const Value& row, const Options& options) {
-  for (const Column& column : statement.columns) {
-    const Value value = value_of(column, record, row);
+Result<void> append_parameters(Parameters& parameters, const Change& change, std::span<const Target> targets,
+                               const Options& options) {
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    const Column& column = change.statement->columns[i];
+    Value value = column.value_in(*change.record, *change.row);
+    if (value.is_null() && options.replaces_null) value = column.schema.default_value();
     if (value.is_null()) {
       parameters.starts.emplace_back();
       continue;
     }
     const std::size_t start = parameters.text.size();
-    append_column_text(parameters.text, value, column.schema, options);
+    if (const auto appended = append_column_text(parameters.text, value, column.schema, targets[i], options); !appended)
+      return failure(fmt::format("the field {} cannot be written: {}", printable(column.name), appended.error().text));
     if (parameters.text.find('\0', start) != std::string::npos)
       return failure(
           fmt::format("the field {} has a zero byte, which PostgreSQL cannot store in text", printable(column.name)));

@@ -4,11 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "services/connect/api/record.h"
-#include "services/connectors/postgres_sink/options.h"
+#include "services/connectors/postgres_sink/column_values.h"
 
 namespace highwater::connect::postgres_sink {
 
@@ -19,18 +20,42 @@ struct Column {
   Schema schema;
   Source source = Source::value_field;
   std::size_t field = 0;
+  Value unavailable;  // what stands for an unchanged TOAST value; null if nothing does
+
+  // `row` is the value that the statement was planned for.
+  Value value_in(const Record& record, const Value& row) const;
 };
 
 struct Statement {
-  // Without `row`, a delete.
-  static Result<Statement> plan(const Record& record, const Schema* row, const Options& options);
+  enum class Action : std::uint8_t {
+    write,
+    amend,  // an upsert that lacks columns, so it can only update
+    remove,
+    truncate,
+  };
 
+  // `row` is needed to write, and to remove with a key from the value.
+  static Result<Statement> plan(Action action, std::string table, const Record& record, const Schema& row,
+                                const Options& options);
+  // Updates the row, but not the columns with these ascending indexes.
+  Statement without(std::span<const std::size_t> omitted, const Options& options) const;
+
+  Action action = Action::write;
   std::string table;            // quoted
   std::vector<Column> columns;  // the parameters, keys first
   std::size_t key_count = 0;
-  bool is_delete = false;
   std::string sql;
 };
+
+// A record with its statement. All three outlive the change.
+struct Change {
+  const Record* record = nullptr;
+  const Value* row = nullptr;
+  const Statement* statement = nullptr;
+};
+
+// Quoted.
+Result<std::string> table_of(const Record& record, const Options& options);
 
 std::string create_table_sql(const Statement& statement, const Options& options);
 // The column admits null, because the table may have rows.
@@ -41,7 +66,8 @@ struct Parameters {
   std::string text;
   std::vector<std::optional<std::size_t>> starts;  // nothing for null
 };
-Result<void> append_parameters(Parameters& parameters, const Statement& statement, const Record& record,
-                               const Value& row, const Options& options);
+// `targets` are those of the statement's columns.
+Result<void> append_parameters(Parameters& parameters, const Change& change, std::span<const Target> targets,
+                               const Options& options);
 
 }  // namespace highwater::connect::postgres_sink

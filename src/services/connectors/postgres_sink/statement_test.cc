@@ -2,15 +2,12 @@
 
 #include <doctest/doctest.h>
 
-#include "services/connectors/postgres_sink/column_values.h"
-
 namespace highwater::connect::postgres_sink {
 namespace {
 
-std::string column_text(const Value& value, const Schema& schema, const Options& options = {}) {
+std::string column_text(const Value& value, const Schema& schema, const Options& options = {}, Target target = {}) {
   std::string text;
-  append_column_text(text, value, schema, options);
-  return text;
+  return append_column_text(text, value, schema, target, options) ? text : "refused";
 }
 
 TEST_CASE("names stay names in every statement") {
@@ -18,23 +15,26 @@ TEST_CASE("names stay names in every statement") {
   const Record record{.topic = "s.t\"", .key = {Type::int64, Value::int64(1)}};
   const Schema row =
       Schema::structure({{"id", Type::int64}, {"a\"; {0}", Schema(Type::string).with_default(Value::string("it's"))}});
-  const auto upsert = Statement::plan(record, &row, options);
+  const auto plan = [&](Statement::Action action, const Schema& schema) {
+    return Statement::plan(action, *table_of(record, options), record, schema, options);
+  };
+  const auto upsert = plan(Statement::Action::write, row);
   CHECK(upsert->sql == R"(INSERT INTO "s"."t""" ("id", "a""; {0}") VALUES ($1, $2) ON CONFLICT ("id") )"
                        R"(DO UPDATE SET "a""; {0}" = EXCLUDED."a""; {0}")");
   CHECK(create_table_sql(*upsert, options).contains(R"("a""; {0}" text DEFAULT 'it''s' NOT NULL, PRIMARY KEY ("id"))"));
-  CHECK(Statement::plan(record, nullptr, options)->sql == R"(DELETE FROM "s"."t""" WHERE "id" = $1)");
+  CHECK(plan(Statement::Action::remove, {})->sql == R"(DELETE FROM "s"."t""" WHERE "id" = $1)");
 
   Parameters parameters;
-  CHECK(!append_parameters(parameters, *upsert, record, Value::structure({Value::int64(1), Value::string({"a\0b", 3})}),
-                           options));
+  const Value with_zero = Value::structure({Value::int64(1), Value::string({"a\0b", 3})});
+  CHECK(!append_parameters(parameters, {&record, &with_zero, &*upsert}, std::vector<Target>(2), options));
   const Schema long_name = Schema::structure({{std::string(64, 'x'), Type::int32}});
-  CHECK(!Statement::plan(record, &long_name, options));
+  CHECK(!plan(Statement::Action::write, long_name));
 }
 
 TEST_CASE("values become PostgreSQL's input text") {
   CHECK(column_text(Value::timestamp(-1), Type::timestamp) == "1969-12-31 23:59:59.999000000+00:00:00");
   CHECK(column_text(Value::date(-719'163), Type::date) == "0001-12-31 BC");
-  CHECK(column_text(Value::bytes("\x01\xff"), Type::bytes) == "\\x01ff");
+  CHECK(column_text(Value::bytes("\x01\xff"), Type::bytes, {}, {Target::Kind::bytea}) == "\\x01ff");
   CHECK(column_text(Value::array({Value::string("a\"\\"), {}, Value::string("NULL")}), Schema::array(Type::string)) ==
         R"({"a\"\\",NULL,"NULL"})");
   const Schema micros = Schema(Type::int64).with_name("io.debezium.time.MicroTimestamp");
@@ -44,17 +44,30 @@ TEST_CASE("values become PostgreSQL's input text") {
   CHECK(column_text(Value::int32(7), misnamed, {.is_debezium = true}) == "7");
 }
 
-TEST_CASE("a JDBC URL gives network servers and known parameters only") {
-  CHECK(*parse_jdbc_url("jdbc:postgresql://a,[::1]:6/d%20b?user=u&ssl=true") ==
-        postgres::Settings{{"host", "a,::1"},
-                           {"port", "5432,6"},
-                           {"dbname", "d b"},
-                           {"user", "u"},
-                           {"sslmode", "verify-full"},
-                           {"target_session_attrs", "read-write"}});
-  for (const char* url : {"jdbc:mysql://a/b", "jdbc:postgresql:///b", "jdbc:postgresql://u:secret@a/b",
-                          "jdbc:postgresql://a/b?socketFactory=secret"})
-    CHECK(!parse_jdbc_url(url).error().text.contains("secret"));
+TEST_CASE("the ends of time keep their meaning") {
+  const Options options{.is_debezium = true};
+  CHECK(column_text(Value::date(INT32_MIN), Type::date) == "-infinity");
+  const Schema zoned = Schema(Type::string).with_name("io.debezium.time.ZonedTimestamp");
+  CHECK(column_text(Value::string("-0043-03-15T00:00:00Z"), zoned, options) == "0044-03-15T00:00:00Z BC");
+  CHECK(column_text(Value::string("+294276-01-01T00:00:00Z"), zoned, options) == "294276-01-01T00:00:00Z");
+  CHECK(column_text(Value::string("-infinity"), zoned, options) == "-infinity");
+}
+
+TEST_CASE("the type of the column decides the text of a value") {
+  using enum Target::Kind;
+  const Options options{.is_debezium = true};
+  const Schema bits = Schema(Type::bytes).with_name("io.debezium.data.Bits").with_parameter("length", "10");
+  CHECK(column_text(Value::bytes("\x05"), bits, options, {bit}) == "0000000101");
+  CHECK(column_text(Value::bytes("\x05"), bits, options, {varbit}) == "101");
+  CHECK(column_text(Value::bytes("\x05"), bits, options, {bytea}) == "\\x05");
+  CHECK(column_text(Value::bytes("\x05"), bits, options, {number}) == "refused");
+  CHECK(column_text(Value::boolean(true), Type::boolean, {}, {bit}) == "1");
+  CHECK(column_text(Value::float64(1.5e10), Type::float64, {}, {money}) == "15000000000");
+  CHECK(column_text(Value::string("1234.50"), Type::string, {}, {money, ','}) == "1234,50");
+  CHECK(column_text(Value::string(R"({"a\"":"1","b":null})"), Type::string, {}, {hstore}) == R"("a\""=>"1","b"=>NULL)");
+  CHECK(column_text(Value::string(R"({"a":[]})"), Type::string, {}, {hstore}) == "refused");
+  CHECK(column_text(Value::string("POSITIVE_INFINITY"), Type::string, {}, {number}) == "Infinity");
+  CHECK(column_text(Value::string("POSITIVE_INFINITY"), Type::string, {}, {text}) == "POSITIVE_INFINITY");
 }
 
 }  // namespace

@@ -1,0 +1,242 @@
+#include "services/connectors/jdbc/address.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "foundation/base/whole_number.h"
+#include "http/message.h"
+#include "http/url.h"
+
+namespace highwater::connect::jdbc {
+namespace {
+
+constexpr std::string_view url_key = "connection.url";
+constexpr std::string_view property_prefix = "connection.";
+
+// Those that libpq has under the same name in lower case.
+constexpr std::string_view shared_parameters = "user,password,options,sslmode,sslrootcert,sslcert,sslkey,sslpassword";
+// They name Java classes, another server, or a restriction of the login.
+constexpr std::string_view refused_parameters =
+    "authenticationPluginClassName,socketFactory,socketFactoryArg,sslfactoryarg,sslhostnameverifier,"
+    "sslpasswordcallback,requireAuth,service,replication,localSocketAddress,PGHOST,PGPORT,PGDBNAME,host,port,dbname";
+// Tuning of the Java driver, and logins that fail openly without their parameters.
+constexpr std::string_view idle_parameters =
+    "adaptiveFetch,adaptiveFetchMaximum,adaptiveFetchMinimum,allowEncodingChanges,assumeMinServerVersion,autosave,"
+    "binaryTransfer,binaryTransferDisable,binaryTransferEnable,cancelSignalTimeout,cleanupSavepoints,"
+    "databaseMetadataCacheFields,databaseMetadataCacheFieldsMiB,defaultRowFetchSize,disableColumnSanitiser,"
+    "escapeSyntaxCallMode,groupStartupParameters,gsslib,gssResponseTimeout,gssUseDefaultCreds,hideUnprivilegedObjects,"
+    "hostRecheckSeconds,jaasApplicationName,jaasLogin,kerberosServerName,loadBalanceHosts,loggerFile,loggerLevel,"
+    "loglevel,logServerErrorDetail,logUnclosedConnections,maxResultBuffer,maxSendBufferSize,preferQueryMode,"
+    "preparedStatementCacheQueries,preparedStatementCacheSizeMiB,protocolVersion,quoteReturningIdentifiers,readOnly,"
+    "readOnlyMode,receiveBufferSize,sendBufferSize,sslNegotiation,sslResponseTimeout,sspiServiceClass,tcpNoDelay,"
+    "unknownLength,useSpnego,xmlFactoryFactory";
+// They ask for what happens anyway.
+constexpr std::string_view fulfilled_parameters = "prepareThreshold,reWriteBatchedInserts,stringtype,tcpKeepAlive";
+
+bool is_in(std::string_view list, std::string_view name) {
+  return std::ranges::count(http::split_list(list), name) > 0;
+}
+
+std::string url_decoded(std::string_view text) {
+  return http::unescape(replace_all(text, "+", " ")).value_or(std::string(text));
+}
+
+Result<void> read_server_type(const std::string& value, postgres::Settings& settings) {
+  const std::map<std::string, const char*> types{{"any", "any"},
+                                                 {"primary", "read-write"},
+                                                 {"master", "read-write"},
+                                                 {"secondary", "read-only"},
+                                                 {"slave", "read-only"},
+                                                 {"preferSecondary", "prefer-standby"},
+                                                 {"preferSlave", "prefer-standby"}};
+  const auto type = types.find(value);
+  if (type == types.end()) return failure("targetServerType must be any, primary, secondary or preferSecondary");
+  settings["target_session_attrs"] = type->second;
+  return {};
+}
+
+// In seconds. The driver's 0 means no limit, but every wait has one here.
+Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds& limit) {
+  const auto seconds = whole_number<std::int32_t>(value);
+  if (!seconds || *seconds < 0) return failure(fmt::format("{} must be a number of seconds", name));
+  if (*seconds > 0) limit = Milliseconds(std::int64_t{*seconds} * 1000);
+  return *seconds > 0;
+}
+
+// Returns whether the parameter is one of these.
+Result<bool> read_security(std::string_view name, const std::string& value, postgres::Settings& settings) {
+  if (name == "ssl") {
+    if (value != "false") settings.emplace("sslmode", "verify-full");
+  } else if (name == "channelBinding") {
+    settings["channel_binding"] = value;
+  } else if (name == "gssEncMode") {
+    if (http::equals_ignoring_case(value, "require")) return failure("GSSAPI encryption is not supported; use sslmode");
+  } else if (name == "sslfactory") {
+    if (value != "org.postgresql.ssl.LibPQFactory" && value != "org.postgresql.ssl.NonValidatingFactory")
+      return failure("this sslfactory is not supported; use sslmode, and sslrootcert with a PEM file");
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// Returns whether the parameter has its effect.
+Result<bool> read_parameter(std::string_view name, const std::string& value, Address& address) {
+  HW_ASSIGN(const bool is_security, read_security(name, value, address.settings));
+  if (is_security || is_in(fulfilled_parameters, name)) return true;
+  if (name == "connectTimeout" || name == "loginTimeout")
+    return read_timeout(name, value, address.limits.connect_timeout);
+  if (name == "socketTimeout") return read_timeout(name, value, address.limits.silence_limit);
+  if (is_in(shared_parameters, name)) {
+    address.settings[std::string(name)] = name == "sslmode" ? http::to_lower(value) : value;
+  } else if (name == "ApplicationName") {
+    address.settings["application_name"] = value;
+  } else if (name == "currentSchema") {
+    address.search_path = value;
+  } else if (name == "targetServerType") {
+    HW_TRY(read_server_type(value, address.settings));
+  } else if (is_in(refused_parameters, name)) {
+    return failure(
+        fmt::format("the parameter {} is not supported; name the server in the URL, and use user, password, "
+                    "sslmode, sslrootcert, sslcert and sslkey",
+                    name));
+  } else if (http::to_lower(name).starts_with("ssl") && !is_in(idle_parameters, name)) {
+    return failure("an unknown parameter begins with ssl; use sslmode, sslrootcert, sslcert, sslkey and sslpassword");
+  } else {
+    return false;
+  }
+  return true;
+}
+
+Result<postgres::Settings> parse_servers(std::string_view url) {
+  constexpr std::string_view scheme = "jdbc:postgresql://";
+  const auto malformed = failure("expected jdbc:postgresql://HOST:PORT/DATABASE; other databases are not supported");
+  if (!url.starts_with(scheme)) return malformed;
+  url.remove_prefix(scheme.size());
+  const std::size_t slash = url.find('/');
+  if (slash == std::string_view::npos || url.contains('@')) return malformed;
+  postgres::Settings settings{{"dbname", url_decoded(url.substr(slash + 1))}};
+  const auto servers = http::split_list(url.substr(0, slash));
+  for (const std::string_view server : servers) {
+    const auto parsed = http::Url::parse(fmt::format("http://{}", server));
+    if (!parsed || !postgres::is_network_host(parsed->host)) return malformed;
+    const bool has_port = server.contains(':') && !server.ends_with(']');
+    const char* comma = settings.contains("host") ? "," : "";
+    settings["host"] += comma + parsed->host;
+    settings["port"] += comma + std::to_string(has_port ? parsed->port : 5432);
+  }
+  if (servers.empty()) return malformed;
+  if (servers.size() > 1) settings["target_session_attrs"] = "read-write";
+  return settings;
+}
+
+// Confluent's connectors pass connection.NAME to the driver as NAME.
+void read_properties(Config& config, Address& address) {
+  for (const auto& [key, value] : config.values()) {
+    if (!key.starts_with(property_prefix)) continue;
+    const std::string_view name = std::string_view(key).substr(property_prefix.size());
+    if (is_in("url,user,username,password,attempts,backoff.ms,provider,restart.on.errors", name) ||
+        name.starts_with("pool."))
+      continue;
+    const auto acts = read_parameter(name, value, address);
+    if (!acts) config.reject(key, acts.error().text);
+    if (acts && !*acts) config.warn(key, "has no effect");
+  }
+}
+
+Result<void> read_url(Config& config, Address& address) {
+  const std::string_view url = config.text(url_key);
+  const std::size_t mark = std::min(url.find('?'), url.size());
+  HW_ASSIGN(address.settings, parse_servers(url.substr(0, mark)));
+  read_properties(config, address);
+  std::string idle;
+  const std::string_view query = url.substr(std::min(url.size(), mark + 1));
+  for (const std::string_view parameter : http::split_list(query, '&')) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    // It may be the rest of a password.
+    if (name == parameter && name != "ssl") return failure("a parameter has no value; write & in a value as %26");
+    const std::string value = url_decoded(parameter.substr(std::min(parameter.size(), name.size() + 1)));
+    HW_ASSIGN(const bool acts, read_parameter(name, value, address));
+    if (!acts) idle += (idle.empty() ? "" : ", ") + printable(name);
+  }
+  if (!idle.empty()) config.warn(url_key, "has parameters without effect: " + idle);
+  // That factory checks no certificate.
+  if (query.contains("=org.postgresql.ssl.NonValidatingFactory") && !query.contains("sslmode=") &&
+      !config.has("connection.sslmode") && address.settings.contains("sslmode"))
+    address.settings["sslmode"] = "require";
+  return {};
+}
+
+}  // namespace
+
+void add_address_keys(std::vector<ConfigKey>& keys) {
+  using enum KeyType;
+  keys.insert(keys.begin(),
+              {
+                  {url_key, string, required, "jdbc:postgresql://HOST:PORT/DATABASE"},
+                  {"connection.password", password, unset, "The user's password."},
+                  {"highwater.silence.timeout.ms", int32, "60000", "Reconnect to a server that is silent.", "", 100},
+              });
+}
+
+void add_confluent_address_keys(std::vector<ConfigKey>& keys) {
+  using enum KeyType;
+  add_address_keys(keys);
+  keys.insert(
+      keys.end(),
+      {
+          {"connection.user", string, unset, "The database user."},
+          {"connection.sslpassword", password, unset, "The password of the client's key."},
+          {"db.timezone", string, "UTC", "The zone of timestamp columns without one."},
+          {"quote.sql.identifiers", string, "always", "With never, names are read in lower case.", "always,never"},
+          refused_key("dialect.name", "Remove the key.", "PostgreSqlDatabaseDialect"),
+          refused_key("jdbc.credentials.provider.class", "Use connection.password, with a config provider.",
+                      "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
+          {"date.calendar.system", unused, unset, "Dates are proleptic Gregorian, as in PostgreSQL."},
+          {"connection.attempts", unused, unset, "errors.retry.timeout decides."},
+          {"connection.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
+          {property_prefix, string, unset, "A parameter, as in connection.url."},
+      });
+}
+
+Address read_address(Config& config, std::string_view user_key) {
+  Address address;
+  address.limits.silence_limit = Milliseconds(config.integer("highwater.silence.timeout.ms"));
+  if (const auto read = read_url(config, address); !read) {
+    config.reject(url_key, read.error().text);
+    return address;
+  }
+  if (config.has(user_key)) address.settings["user"] = config.text(user_key);
+  if (config.has("connection.password")) address.settings["password"] = config.text("connection.password");
+  if (address.settings["user"].empty()) config.reject(user_key, "a user is required");
+  return address;
+}
+
+TaskResult<postgres::Connection> open_connection(const Address& address, const TaskContext& context) {
+  postgres::Settings settings = address.settings;
+  for (const char* name : {"sslrootcert", "sslcert", "sslkey"}) {
+    if (!settings.contains(name)) continue;
+    const auto path = context.files().resolve(settings[name]);
+    if (!path) return fatal(fmt::format("{} in connection.url: {}", name, path.error().text));
+    settings[name] = *path;
+  }
+  return postgres::Connection::open(std::move(settings), context, address.limits);
+}
+
+std::string transaction_settings(const Address& address) {
+  std::string sql = "SELECT set_config('DateStyle', 'ISO', true), set_config('TimeZone', 'UTC', true), "
+ "set_config('IntervalStyle', 'postgres', true)";
+  if (!address.search_path.empty())
+    sql += fmt::format(", set_config('search_path', {}, true)", literal(address.search_path));
+  return sql;
+}
+
+std::string literal(std::string_view text) {
+  return (text.contains('\\') ? "E" : "") + postgres::quote_text(replace_all(text, "\\", "\\\\"));
+}
+
+}  // namespace highwater::connect::jdbc

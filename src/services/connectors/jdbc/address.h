@@ -1,0 +1,35 @@
+// Where a JDBC connector finds PostgreSQL: pgJDBC's URL and the keys beside it. The server may be a pooler, which gives
+// each transaction another session, so these connectors keep nothing in a session.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/postgres/connection.h"
+
+namespace highwater::connect::jdbc {
+
+struct Address {
+  postgres::Settings settings;
+  postgres::ConnectionOptions limits{.sets_formats = false};
+  std::string search_path;  // empty: the server's
+};
+
+// connection.url, connection.password and the limit on silence.
+void add_address_keys(std::vector<ConfigKey>& keys);
+// Also the keys that Confluent's source and sink share. It ends with the prefix "connection.", so call it last.
+void add_confluent_address_keys(std::vector<ConfigKey>& keys);
+
+// jdbc:postgresql://HOST:PORT,HOST:PORT/DATABASE?NAME=VALUE. Rejects what is wrong. No message quotes a value.
+Address read_address(Config& config, std::string_view user_key);
+
+TaskResult<postgres::Connection> open_connection(const Address& address, const TaskContext& context);
+
+// A statement that sets the search path, and how times are read, until the end of its transaction.
+std::string transaction_settings(const Address& address);
+
+// A literal that reads the same with any standard_conforming_strings.
+std::string literal(std::string_view text);
+
+}  // namespace highwater::connect::jdbc

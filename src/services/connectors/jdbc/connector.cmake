@@ -1,0 +1,2 @@
+highwater_room(services/connectors/jdbc DEPS services/connectors/postgres)
+highwater_parser_tests(services/connectors/jdbc)

@@ -1,0 +1,43 @@
+// Decides what a record does to its table, and keeps the statements for that. No I/O.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/connectors/postgres_sink/statement.h"
+
+namespace highwater::connect::postgres_sink {
+
+class Planner {
+ public:
+  explicit Planner(const Options& options)
+      : options_(options), names_source_(options.table_format.contains("${source.")) {}
+
+  // Nothing for a record that the options skip. A failure is a bad record.
+  Result<std::optional<Change>> plan(const Record& record);
+
+  std::size_t statement_count() const { return statement_count_; }
+  // Invalidates the statements of all changes.
+  void clear();
+
+ private:
+  struct Planned {
+    Schema key;
+    Schema row;
+    Statement statement;
+    std::map<std::vector<std::size_t>, Statement> updates;  // by the columns that they leave out
+  };
+
+  Result<Planned*> find_or_plan(Statement::Action action, const Record& record, const Schema& row);
+  Result<const Statement*> without_unavailable(Planned& planned, const Record& record, const Value& row);
+
+  const Options& options_;
+  bool names_source_;                            // so the table depends on the record, not only on its topic
+  std::multimap<std::string, Planned> planned_;  // by topic
+  std::size_t statement_count_ = 0;              // in planned_, with the updates
+};
+
+}  // namespace highwater::connect::postgres_sink
