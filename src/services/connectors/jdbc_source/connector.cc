@@ -1,0 +1,84 @@
+// The keys of Confluent's JDBC source.
+#include "services/connectors/jdbc_source/options.h"
+#include "services/connectors/jdbc_source/position.h"
+#include "services/connectors/jdbc_source/source.h"
+
+namespace highwater::connect {
+namespace {
+
+std::vector<ConfigKey> query_source_keys() {
+  using enum KeyType;
+  constexpr std::int64_t max_ms = jdbc_source::max_time_ms;
+  std::vector<ConfigKey> keys{
+      {"mode", string, required, "How new rows are found.", "bulk,incrementing,timestamp,timestamp+incrementing"},
+      {"topic.prefix", string, "", "Precedes a table's name. With a query, the whole name of the topic."},
+      {"query", string, unset, "A SELECT to read instead of tables."},
+      {"query.masked", password, unset, "The same, hidden in logs."},
+      {"query.suffix", string, unset, "Follows each query, such as LIMIT 1000."},
+      {"table.whitelist", list, unset, "The TABLE or SCHEMA.TABLE to read; by default all."},
+      {"table.blacklist", list, unset, "The TABLE or SCHEMA.TABLE to leave out."},
+      {"table.include.list", list, unset, "Patterns of the SCHEMA.TABLE to read."},
+      {"table.exclude.list", list, unset, "Patterns of the SCHEMA.TABLE to leave out."},
+      {"table.types", list, "TABLE", "TABLE, PARTITIONED TABLE, VIEW, MATERIALIZED VIEW or FOREIGN TABLE."},
+      {"schema.pattern", string, unset, "The schemas to read, as a pattern of LIKE."},
+      {"incrementing.column.name", string, unset, "A column of growing integers; by default the serial one."},
+      {"incrementing.column.mapping", list, unset, "That column for each table, as PATTERN:COLUMN."},
+      {"timestamp.column.name", list, unset,
+       "The columns with the time of a change. The first that is not null counts."},
+      {"timestamp.columns.mapping", list, unset, "Those columns for each table, as PATTERN:[COLUMN|COLUMN]."},
+      {"validate.non.null", boolean, "true", "Fail if those columns of a table admit null."},
+      {"timestamp.initial", int64, unset, "Without an offset, begin at this time; -1 means now.", "", -1, max_ms},
+      {"timestamp.delay.interval.ms", int64, "0", "Read only rows that are this old.", "", 0, max_ms / 2},
+      {"highwater.open.transaction.wait.ms", int32, "60000",
+       "How long to wait for an open transaction that has not written to the table."},
+      {"poll.interval.ms", int32, "5000", "Time between the queries of a table."},
+      {"table.poll.interval.ms", int64, "60000", "Time between the searches for tables.", "", 0, max_ms},
+      {"batch.max.rows", int32, unset, "Most rows in a batch, which is also limited in bytes.", "", 1},
+      {"numeric.mapping", string, unset, "The type of numeric.", "none,precision_only,best_fit,best_fit_eager_double"},
+      {"numeric.precision.mapping", boolean, "false", "The older form of numeric.mapping=precision_only."},
+      {"timestamp.granularity", string, "connect_logical", "The type of timestamps.",
+       "connect_logical,micros_long,micros_string,micros_iso_datetime_string,nanos_long,nanos_string,"
+       "nanos_iso_datetime_string"},
+      {"catalog.pattern", unused, unset, "connection.url names the database."},
+      {"transaction.isolation.mode", unused, unset, "Each query reads one snapshot of committed rows."},
+      {"query.retry.attempts", unused, unset, "errors.retry.timeout decides."},
+      {"table.monitoring.startup.polling.limit.ms", unused, unset, "Each task searches for tables itself."},
+  };
+  jdbc::add_confluent_address_keys(keys);
+  return keys;
+}
+
+void validate_query_source(Config& config) { jdbc_source::read_options(config); }
+
+Result<void> validate_row_position(const SourceOffset& offset) {
+  if (!offset.partition["table"].is_string() && !offset.partition["query"].is_string())
+    return failure(R"(the partition must be {"protocol": "1", "table": "SCHEMA.TABLE"} or {"query": "query"})");
+  if (const auto position = jdbc_source::Position::from_json(offset.offset); !position)
+    return std::unexpected(position.error());
+  return {};
+}
+
+TopicName query_source_topics(const Config& config) {
+  Config validated = config;
+  const jdbc_source::Options options = jdbc_source::read_options(validated);
+  return {options.topic_prefix, options.query.empty() || options.topic_prefix.empty()};
+}
+
+// Without a unique column, a batch may end within the rows of one position.
+bool has_incrementing_column(const Config& config) { return config.text("mode").ends_with("incrementing"); }
+
+}  // namespace
+
+void add_jdbc_source_connectors(std::vector<ConnectorClass>& classes) {
+  classes.push_back({.name = "io.confluent.connect.jdbc.JdbcSourceConnector",
+                     .task_class = "io.confluent.connect.jdbc.source.JdbcSourceTask",
+                     .keys = query_source_keys(),
+                     .validate = validate_query_source,
+                     .start_source = jdbc_source::start_source,
+                     .supports_exactly_once = true,
+                     .validate_offset = validate_row_position,
+                     .written_topics = query_source_topics,
+                     .resumes_exactly = has_incrementing_column});
+}
+
+}  // namespace highwater::connect

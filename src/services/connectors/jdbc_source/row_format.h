@@ -1,0 +1,76 @@
+// The columns of a result as the struct that Confluent's source makes of them, and a row's text as its value.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/jdbc_source/options.h"
+
+namespace highwater::connect::jdbc_source {
+
+struct ResultColumn {
+  std::string name;
+  std::string type;            // pg_type.typname, but "text" for an enum
+  std::int32_t modifier = -1;  // of money: the digits of its fraction
+  bool is_required = false;
+  bool is_serial = false;
+  std::int64_t sequence = 0;  // the OID of the one that it owns
+
+  bool operator==(const ResultColumn&) const = default;
+};
+
+using Cell = std::optional<std::string_view>;
+
+// The instant of a timestamp's text. `zone` applies unless the type has one. Nothing for the infinities.
+std::optional<std::int64_t> parse_instant(std::string_view text, bool has_zone, const datetime::TimeZone& zone);
+std::int64_t to_local_us(std::int64_t time_us, const datetime::TimeZone& zone);
+
+// How a column's text is read.
+enum class Form : std::uint8_t {
+  text,
+  boolean,
+  integer,
+  floating,
+  numeric,
+  money,
+  hex,
+  date,
+  time,
+  timestamp,
+  instant
+};
+
+class RowFormat {
+ public:
+  RowFormat(std::string schema_name, std::vector<ResultColumn> columns, const Options& options);
+
+  const std::vector<ResultColumn>& columns() const { return columns_; }
+  // Those of types without a mapping.
+  const std::vector<ResultColumn>& left_out() const { return left_out_; }
+
+  // Fails for a value that its field cannot hold. Null makes a required field optional, as an outer join needs.
+  Result<TypedValue> read(std::span<const Cell> cells);
+
+ private:
+  struct Field {
+    std::size_t column = 0;
+    Form form = Form::text;
+    Schema schema;
+  };
+
+  std::optional<Value> parse(const Field& field, std::string_view text) const;
+  void make_schema();
+
+  std::string schema_name_;
+  std::vector<ResultColumn> columns_, left_out_;
+  const Options* options_;
+  std::vector<Field> fields_;
+  Schema schema_;  // of fields_
+};
+
+}  // namespace highwater::connect::jdbc_source

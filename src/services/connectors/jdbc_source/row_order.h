@@ -1,0 +1,40 @@
+// The columns that order the rows of a table or query, and the SQL that reads the rows after a position. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "services/connectors/jdbc_source/position.h"
+#include "services/connectors/jdbc_source/row_format.h"
+
+namespace highwater::connect::jdbc_source {
+
+class RowOrder {
+ public:
+  // `table` has no name for a query. Not for mode=bulk.
+  static Result<RowOrder> find(std::span<const ResultColumn> columns, const TableName& table, const Options& options);
+
+  const ResultColumn& id_column() const { return id_column_; }
+
+  // The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more columns.
+  std::string query(const std::string& relation, const Position& from, std::int64_t bound) const;
+  // From those two. Nothing if a position cannot hold them.
+  std::optional<Position> position_of(Cell time, Cell id) const;
+
+ private:
+  Result<void> find_time(std::span<const ResultColumn> columns, const TableName& table);
+  Result<void> find_id(std::span<const ResultColumn> columns, const TableName& table);
+  std::string time_literal(std::int64_t stored_us) const;
+  std::string time_condition(const Position& from, std::int64_t bound_us) const;
+
+  const Options* options_ = nullptr;
+  std::string time_ = "NULL";  // expressions
+  std::string id_ = "NULL";
+  bool has_zone_ = false;
+  std::int64_t time_unit_us_ = 1;  // to which the columns round
+  ResultColumn id_column_;
+};
+
+}  // namespace highwater::connect::jdbc_source

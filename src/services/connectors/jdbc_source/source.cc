@@ -1,0 +1,135 @@
+#include "services/connectors/jdbc_source/source.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+
+#include "foundation/base/try.h"
+#include "foundation/crypto/crc32c.h"
+#include "services/connectors/jdbc_source/catalog.h"
+#include "services/connectors/jdbc_source/table_reader.h"
+
+namespace highwater::connect::jdbc_source {
+namespace {
+
+// While the task is paused or waits for Kafka, an open query holds locks and keeps old rows from being vacuumed.
+constexpr std::int64_t longest_hold_ms = 30'000;
+
+std::int64_t clock_ms() {
+  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
+}
+
+class QuerySource final : public SourceTask {
+ public:
+  QuerySource(Options options, SourceContext& context) : options_(std::move(options)), context_(context) {}
+
+  TaskResult<> start() {
+    if (!options_.query.empty()) {
+      search_at_ms_ = INT64_MAX;
+      if (context_.task_index() != 0) return {};
+      HW_ASSIGN(TableReader reader, TableReader::create({}, options_, context_));
+      readers_.emplace("", std::move(reader));
+    }
+    HW_TRY(connect());
+    HW_ASSIGN(const postgres::Rows standby, connection_->query("SELECT pg_is_in_recovery()"));
+    if (standby.flag(0, 0) && !options_.is_bulk() && options_.delay_ms == 0) {
+      context_.log().warn(
+          "The server is a standby, which does not show the primary's open transactions. Rows that "
+          "commit late are not read; use timestamp.delay.interval.ms, or the primary");
+    }
+    return {};
+  }
+
+  TaskResult<> poll(SourceBatch& batch) override {
+    polled_ms_ = clock_ms();
+    if (active_ == nullptr) HW_TRY(begin_pass(batch));
+    if (active_ == nullptr) return {};
+    HW_ASSIGN(const bool goes_on, active_->read(*connection_, batch, polled_ms_));
+    polled_ms_ = clock_ms();
+    if (!goes_on) active_ = nullptr;
+    return {};
+  }
+
+  void keep_alive() override {
+    if (active_ == nullptr || clock_ms() - polled_ms_ < longest_hold_ms) return;
+    active_ = nullptr;
+    connection_.reset();
+  }
+
+ private:
+  TaskResult<> connect() {
+    if (connection_) return {};
+    HW_ASSIGN(connection_, jdbc::open_connection(options_.address, context_));
+    return {};
+  }
+
+  TaskResult<> begin_pass(SourceBatch& batch) {
+    if (polled_ms_ >= search_at_ms_) HW_TRY(search_tables());
+    const auto next = std::ranges::min_element(readers_, {}, [](const auto& entry) { return entry.second.due_ms(); });
+    if (next == readers_.end() || next->second.due_ms() > polled_ms_) {
+      const std::int64_t wake_ms = std::min(search_at_ms_, next == readers_.end() ? INT64_MAX : next->second.due_ms());
+      batch.idle_time = wake_ms == INT64_MAX ? Milliseconds::max() : Milliseconds(wake_ms - polled_ms_);
+      return {};
+    }
+    HW_TRY(connect());
+    HW_ASSIGN(const bool goes_on, next->second.begin(*connection_, batch, polled_ms_));
+    if (goes_on) active_ = &next->second;
+    report_obstacle();
+    return {};
+  }
+
+  // It depends only on the name and the settings, so a new table moves no other.
+  bool is_ours(const TableName& table) const {
+    const auto& list = options_.whitelist;
+    const auto listed = std::ranges::find_if(list, [&](const std::string& entry) { return table.is_named_by(entry); });
+    const std::int64_t number = listed != list.end() ? listed - list.begin() : crc32c(as_bytes(table.full()));
+    return number % context_.task_count() == context_.task_index();
+  }
+
+  TaskResult<> search_tables() {
+    HW_TRY(connect());
+    HW_ASSIGN(const std::vector<TableName> tables, list_tables(*connection_, options_));
+    search_at_ms_ = polled_ms_ + std::max<std::int64_t>(1, options_.table_poll_interval_ms);
+    std::map<std::string, TableReader> readers;
+    for (const TableName& table : tables) {
+      if (!is_ours(table) || readers.insert(readers_.extract(table.full())).inserted) continue;
+      HW_ASSIGN(TableReader reader, TableReader::create(table, options_, context_));
+      readers.emplace(table.full(), std::move(reader));
+      context_.log().info("Reading the table {}", table.full());
+    }
+    readers_ = std::move(readers);
+    unmatched_ = tables.empty() ? "No table matches the table lists, schema.pattern and table.types" : "";
+    for (const std::string& entry : options_.whitelist) {
+      if (std::ranges::none_of(tables, [&](const TableName& table) { return table.is_named_by(entry); }))
+        unmatched_ = "No table matches " + entry + " in table.whitelist; see also schema.pattern and table.types";
+    }
+    report_obstacle();
+    return {};
+  }
+
+  void report_obstacle() {
+    const auto held =
+        std::ranges::find_if(readers_, [](const auto& entry) { return !entry.second.obstacle().empty(); });
+    context_.report_waiting(held != readers_.end() ? held->second.obstacle() : unmatched_);
+  }
+
+  Options options_;
+  SourceContext& context_;
+  std::optional<postgres::Connection> connection_;
+  std::map<std::string, TableReader> readers_;  // by SCHEMA.TABLE
+  TableReader* active_ = nullptr;               // the one with a pass on connection_
+  std::int64_t search_at_ms_ = 0;
+  std::int64_t polled_ms_ = 0;
+  std::string unmatched_;
+};
+
+}  // namespace
+
+TaskResult<std::unique_ptr<SourceTask>> start_source(const Config& config, SourceContext& context) {
+  Config validated = config;
+  auto source = std::make_unique<QuerySource>(read_options(validated), context);
+  HW_TRY(source->start());
+  return source;
+}
+
+}  // namespace highwater::connect::jdbc_source
