@@ -1,5 +1,6 @@
 """A private PostgreSQL on loopback, with logical replication and password logins."""
 
+import contextlib
 import glob
 import json
 import os
@@ -15,6 +16,7 @@ PROGRAMS = max(glob.glob("/usr/lib/postgresql/*/bin/postgres"), default="").remo
 # Database and search servers refuse to run as root.
 UNPRIVILEGED = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 USER, PASSWORD = "owner", "hunter2-db"
+CLIENT = {"PGPASSWORD": PASSWORD, "PGCLIENTENCODING": "UTF8"}
 
 
 def unprivileged_folder():
@@ -57,15 +59,29 @@ class Postgres:
     def kill(self):
         self.server.kill()
 
-    def run(self, sql, check=True):
-        done = subprocess.run([f"{PROGRAMS}/psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", str(self.port), "-U", USER, "postgres"],
-                              input=sql, capture_output=True, encoding="utf-8", timeout=PATIENCE, env={"PGPASSWORD": PASSWORD, "PGCLIENTENCODING": "UTF8"})
+    def psql(self, database="postgres", port=None):
+        return [f"{PROGRAMS}/psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", str(port or self.port), "-U", USER, database]
+
+    @contextlib.contextmanager
+    def transaction(self, sql, **where):
+        """Has run `sql` on entry, and commits on exit. Gives a function that runs more."""
+        with subprocess.Popen(self.psql(**where), stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8", env=CLIENT) as session:
+            def run(statements):
+                print(f"{statements};\n\\echo done", file=session.stdin, flush=True)
+                assert "done\n" in session.stdout, statements
+
+            run(f"BEGIN; {sql}")
+            yield run
+            run("COMMIT")
+
+    def run(self, sql, check=True, **where):
+        done = subprocess.run(self.psql(**where), input=sql, capture_output=True, encoding="utf-8", timeout=PATIENCE, env=CLIENT)
         assert done.returncode == 0 or not check, done.stderr
         return done.stdout.strip()
 
-    def rows(self, query):
+    def rows(self, query, **where):
         """As dictionaries; none while the table is missing."""
-        return json.loads(self.run(f"SELECT json_agg(q) FROM ({query}) q", check=False) or "[]")
+        return json.loads(self.run(f"SELECT json_agg(q) FROM ({query}) q", check=False, **where) or "[]")
 
     def source(self, name, tables):
         return {"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": name, "plugin.name": "pgoutput",

@@ -1,8 +1,13 @@
 #!/usr/bin/env bash
-# The connectors against real servers, and beside Debezium. Needs Debian's postgresql, Java 17, Maven, micromamba and pip.
+# The connectors against real servers, and beside Debezium. Needs Debian's postgresql and pgbouncer, Java 17, Maven, micromamba and pip.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 here=tests/interop/connect
+if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && PATH=$PATH:/usr/sbin command -v pgbouncer > /dev/null; then
+  python3 tests/support/postgres_copy.py
+else
+  echo "copy oracle: NOT RUN, PostgreSQL or PgBouncer is missing"
+fi
 if ! { compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && jars=$(tests/support/apache/jars.sh) && python3 $here/downloads.py; }; then
   echo "connectors: NOT RUN, PostgreSQL is missing or a server could not be downloaded"
   exit 0

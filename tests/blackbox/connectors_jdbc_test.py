@@ -1,0 +1,207 @@
+"""The table sink and the JDBC source against a private PostgreSQL, also behind PgBouncer."""
+
+import json
+import unittest
+
+from harness import BINARY
+
+from connect_api import offsets
+from connector_lab import Lab, with_schema, worker_settings
+from pgbouncer import PGBOUNCER, PgBouncer
+from postgres import PASSWORD, PROGRAMS, USER, Postgres
+from services import Platform
+
+PLACEHOLDER = "__debezium_unavailable_value"
+SESSION_STATE = """SELECT name FROM pg_prepared_statements UNION ALL SELECT locktype FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()
+                   UNION ALL SELECT name FROM pg_settings WHERE source = 'session' AND name NOT IN ('application_name', 'client_encoding')"""
+
+
+def keyed(key, **fields):
+    return with_schema({"id": key}), with_schema(fields) if fields else None
+
+
+@unittest.skipUnless(PROGRAMS and PGBOUNCER, "needs Debian's postgresql and pgbouncer")
+class Jdbc(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.database = cls.enterClassContext(Postgres())
+        cls.pooler = cls.enterClassContext(PgBouncer(cls.database))
+        platform = cls.enterClassContext(Platform(BINARY))
+        cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("jdbc")))
+        # The source's user has no privilege but SELECT.
+        cls.database.run(f"CREATE USER reader PASSWORD '{PASSWORD}'; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader")
+
+    def tearDown(self):
+        self.lab.delete_all()
+        self.assertNotIn(PASSWORD, self.lab.worker.output)
+
+    # -- The sink --
+
+    def wait_for_rows(self, query, rows):
+        self.lab.wait(f"{query} = {rows}", lambda: self.database.rows(query) == rows)
+
+    def feed(self, name, records, **config):
+        self.lab.produce(name, records)
+        self.lab.create_sink(name, self.database.sink() | {"pk.mode": "record_key"} | config)
+
+    def test_sinks_that_share_a_pool_write_to_their_own_tables_and_leave_nothing_in_it(self):
+        self.database.run("CREATE SCHEMA shop; CREATE TABLE shop.orders (id int PRIMARY KEY, v text); CREATE TABLE refunds (LIKE shop.orders INCLUDING ALL)")
+        self.feed("orders", [keyed(1, v="order")], **{"connection.url": self.pooler.url() + "?currentSchema=shop&prepareThreshold=0"})
+        self.wait_for_rows("SELECT id FROM shop.orders", [{"id": 1}])
+        with self.database.transaction("SELECT", port=self.pooler.port):
+            self.feed("refunds", [keyed(2, v="refund")], **{"connection.url": self.pooler.url()})
+            self.wait_for_rows("SELECT id FROM refunds", [{"id": 2}])
+            self.lab.produce("orders", [keyed(3, v="order")])
+            self.wait_for_rows("SELECT id FROM shop.orders ORDER BY id", [{"id": 1}, {"id": 3}])
+        self.assertEqual(self.database.run(f"{SESSION_STATE}; {SESSION_STATE}", port=self.pooler.port), "")
+
+    def test_the_sink_follows_the_types_of_altered_columns(self):
+        self.database.run("CREATE TABLE widened (id int PRIMARY KEY, f real, n int, flag text)")
+        self.feed("widened", [keyed(1, f=0.5, n=1, flag=True)])
+        self.wait_for_rows("SELECT flag FROM widened", [{"flag": "true"}])
+        self.database.run("ALTER TABLE widened ALTER f TYPE float8, ALTER n TYPE bigint, ALTER flag TYPE bit USING NULL")
+        self.lab.produce("widened", [keyed(1, f=1234567.891, n=3_000_000_000, flag=True)])
+        self.wait_for_rows("SELECT f, n, flag FROM widened", [{"f": 1234567.891, "n": 3_000_000_000, "flag": "1"}])
+        # Here the text for the old type is no error.
+        self.database.run("ALTER TABLE widened ALTER flag TYPE text USING NULL")
+        self.lab.produce("widened", [keyed(1, f=0.5, n=1, flag=True)])
+        self.wait_for_rows("SELECT flag FROM widened", [{"flag": "true"}])
+
+    def test_an_unchanged_large_value_is_kept_and_without_its_row_is_a_bad_record(self):
+        self.database.run("CREATE TABLE toasted (id int PRIMARY KEY, n int, body jsonb NOT NULL)")
+        self.feed("toasted", [keyed(1, n=1, body="[1]"), keyed(1, n=2, body=PLACEHOLDER), keyed(2, n=2, body=PLACEHOLDER), keyed(2),
+                              keyed(3, n=3, body=PLACEHOLDER)], **{"highwater.missing.row.timeout.ms": 0})
+        self.assertEqual([json.loads(key)["payload"] for key in self.lab.refused_keys("toasted", 1)], [{"id": 3}])
+        self.assertEqual(self.database.rows("SELECT * FROM toasted"), [{"id": 1, "n": 2, "body": [1]}])
+
+    def test_offsets_stay_before_an_update_that_waits_for_its_delete(self):
+        self.database.run("CREATE TABLE held (id int PRIMARY KEY, body text)")
+        self.feed("held", [keyed(1, body="a"), keyed(2, body=PLACEHOLDER), keyed(3, body="c")], **{"highwater.missing.row.timeout.ms": 600_000})
+        self.lab.wait("the first offset", lambda: offsets(self.lab.worker, "held") == [{"kafka_offset": 1}])
+        self.lab.produce("held", [keyed(2)])
+        self.lab.wait("the last offset", lambda: offsets(self.lab.worker, "held") == [{"kafka_offset": 4}])
+
+    def test_a_truncate_is_skipped_unless_it_is_enabled(self):
+        self.database.run("CREATE TABLE emptied (id int PRIMARY KEY, bits bit(4), secret text); INSERT INTO emptied VALUES (1, '0010', 's')")
+        self.lab.create("emptied", self.database.source("emptied", "public.emptied") | {"skipped.operations": "none"})
+        self.lab.wait_for_records("emptied.public.emptied", 1)
+        self.database.run("TRUNCATE emptied; INSERT INTO emptied VALUES (2, '0001', 's'), (3, NULL, NULL); DELETE FROM emptied WHERE id = 3")
+        self.lab.wait_for_records("emptied.public.emptied", 6)
+        rows = [{"id": 1, "bits": "0010"}, {"id": 2, "bits": "0001"}]
+        for name, config, expected in (("kept", {}, rows), ("cut", {"truncate.enabled": "true", "primary.key.mode": "record_value"}, rows[1:])):
+            self.lab.create(name, self.database.change_event_sink(name) | {"topics": "emptied.public.emptied", "primary.key.fields": "id",
+                                                                           "field.exclude.list": "emptied.public.emptied:secret"} | config)
+            self.wait_for_rows(f"SELECT * FROM {name} ORDER BY id", expected)
+
+    def test_keys_act_warn_or_are_refused(self):
+        sink = self.database.sink() | {"topics": "t", "pk.mode": "record_key"}
+        self.assertEqual(self.lab.errors(sink | {"replace.null.with.default": "false", "date.timezone": "UTC", "connection.ds.pool.size": 5,
+                                                 "connection.url": sink["connection.url"] + "?prepareThreshold=0&connectTimeout=10&useSSL=false"}), {})
+        for key in ("timestamp.fields.list", "connection.socketFactory", "jdbc.credentials.provider.class", "dialect.name"):
+            self.assertEqual(list(self.lab.errors(sink | {key: "other"})), [key])
+        self.feed("plain", [keyed(1, n=1)], **{"connection.sslmode": "require"})
+        self.assertIn("does not support SSL", self.lab.wait_for_failure("plain"))
+
+    # -- The source --
+
+    def poll(self, name, mode, **config):
+        self.lab.create(name, {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": mode, "topic.prefix": "q-",
+                               "connection.url": f"jdbc:postgresql://127.0.0.1:{self.database.port}/postgres", "connection.user": "reader",
+                               "connection.password": PASSWORD, "poll.interval.ms": 50, "errors.retry.delay.max.ms": 100} |
+                        ({} if "query" in config else {"table.whitelist": name}) | config)
+
+    def polled(self, name, count):
+        return [json.loads(record["payload"])["payload"] for record in self.lab.wait_for_records(f"q-{name}", count)]
+
+    def ids(self, name, count):
+        return [row["id"] for row in self.polled(name, count)]
+
+    def test_rows_have_confluents_schema_and_offset(self):
+        self.database.run("""CREATE TABLE typed (id serial, at timestamp NOT NULL, price numeric(6, 2), whole numeric(4), day date, raw bytea, cash money,
+                                                 uid uuid, flag bool, spot point);
+                             INSERT INTO typed VALUES (DEFAULT, '1970-01-01 01:00:01.002003', 1.5, 7, '1970-01-03', '\\x01', -1234.5, NULL, true, '0,0')""")
+        self.poll("typed", "timestamp+incrementing", **{"timestamp.column.name": "at", "numeric.mapping": "precision_only", "db.timezone": "Europe/Paris",
+                                                        "connection.url": self.pooler.url(), "connection.user": USER})
+        event = json.loads(self.lab.wait_for_records("q-typed", 1)[0]["payload"])
+        self.assertEqual(event["payload"], {"id": 1, "at": 1002, "price": "AJY=", "whole": 7, "day": 2, "raw": "AQ==", "cash": -1234.5, "uid": None, "flag": True})
+        self.assertEqual((event["schema"]["name"], [(field["type"], field["optional"]) for field in event["schema"]["fields"][:4]]),
+                         ("typed", [("int32", False), ("int64", False), ("bytes", True), ("int16", True)]))
+        stored = self.lab.wait("the offset", lambda: self.lab.worker.get("/connectors/typed/offsets").json()["offsets"])
+        self.assertEqual(stored, [{"partition": {"protocol": "1", "table": "public.typed"},
+                                   "offset": {"timestamp": 1002, "timestamp_nanos": 2003000, "incrementing": 1}}])
+        self.assertIn("Leaving out the column spot", self.lab.worker.output)
+        self.assertEqual(self.database.run(f"{SESSION_STATE}; {SESSION_STATE}", port=self.pooler.port), "")
+
+    def test_a_row_that_commits_late_is_read(self):
+        self.database.run("CREATE TABLE late (id serial, at timestamptz NOT NULL DEFAULT now()) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF late DEFAULT")
+        for mode, first, then in (("incrementing", "INSERT INTO part DEFAULT VALUES", "SELECT"),
+                                  ("incrementing", "SELECT nextval('late_id_seq')", "INSERT INTO late VALUES (currval('late_id_seq'))"),
+                                  ("timestamp", "SELECT", "INSERT INTO late DEFAULT VALUES")):
+            self.database.run("DELETE FROM late")
+            name = f"late{self.database.run('SELECT last_value FROM late_id_seq')}"
+            with self.database.transaction(first) as run:
+                self.database.run("INSERT INTO late DEFAULT VALUES")
+                self.poll(name, mode, **{"query": "SELECT * FROM late WHERE id > 0 -- all", "topic.prefix": f"q-{name}", "timestamp.column.name": "at"})
+                self.lab.wait_for_trouble(name, "wait for the end of the transaction of process")
+                run(then)
+            self.assertEqual(sorted(self.ids(name, 2)), [row["id"] for row in self.database.rows("SELECT id FROM late ORDER BY id")])
+            self.lab.delete_all()
+
+    def test_a_transaction_on_another_table_holds_back_no_ids(self):
+        self.database.run("CREATE TABLE free (id serial); CREATE TABLE other (id serial); INSERT INTO free DEFAULT VALUES")
+        with self.database.transaction("INSERT INTO other DEFAULT VALUES; SELECT * FROM free"):
+            self.poll("free", "incrementing")
+            self.assertEqual(self.ids("free", 1), [1])
+
+    def test_rows_of_one_timestamp_survive_a_limit_and_a_failure_among_them(self):
+        self.database.run("""CREATE TABLE tied (id int, at timestamp NOT NULL, n numeric);
+                             INSERT INTO tied SELECT n, '2020-01-01'::date + n / 10, CASE n WHEN 25 THEN 'NaN'::numeric END FROM generate_series(0, 39) n""")
+        config = {"timestamp.column.name": "at", "batch.max.rows": 3, "query.suffix": "LIMIT 14"}
+        self.poll("tied", "timestamp", **config)
+        self.assertIn("column n does not fit", self.lab.wait_for_failure("tied"))
+        self.lab.delete_all()
+        self.database.run("UPDATE tied SET n = 0")
+        self.poll("tied", "timestamp", **config)
+        self.assertEqual(sorted(self.ids("tied", 40)), list(range(40)))
+
+    def test_tasks_share_the_tables_and_find_new_ones(self):
+        self.database.run("CREATE SCHEMA many")
+        self.poll("many", "incrementing", **{"table.whitelist": "", "schema.pattern": "many", "table.blacklist": "t0", "tasks.max": 2,
+                                             "table.poll.interval.ms": 50, "connection.user": USER})
+        self.lab.wait_for_trouble("many", "No table matches")
+        self.database.run("".join(f"CREATE TABLE many.t{n} (id int GENERATED ALWAYS AS IDENTITY); INSERT INTO many.t{n} DEFAULT VALUES;" for n in range(5)))
+        self.assertEqual([self.ids(f"t{n}", 1) for n in range(1, 5)], [[1]] * 4)
+        self.assertNotIn("many.t0", self.lab.worker.output)
+        self.database.run("INSERT INTO many.t1 DEFAULT VALUES")
+        self.assertEqual(self.ids("t1", 2), [1, 2])
+        self.database.run("TRUNCATE many.t1 RESTART IDENTITY; INSERT INTO many.t1 DEFAULT VALUES")
+        self.assertIn("the offset is 2, but its sequence is at 1", self.lab.wait_for_failure("many"))
+
+    def test_bulk_repeats_a_query_with_an_outer_join(self):
+        self.database.run("CREATE TABLE sides (id int PRIMARY KEY); INSERT INTO sides VALUES (1), (2)")
+        self.poll("joined", "bulk", **{"topic.prefix": "q-joined", "query": "SELECT a.id, b.id AS next FROM sides a LEFT JOIN sides b ON b.id = a.id + 1 ORDER BY 1;"})
+        self.assertEqual(self.polled("joined", 4)[:4], [{"id": 1, "next": 2}, {"id": 2, "next": None}] * 2)
+
+    def test_the_source_continues_at_an_older_offset_of_confluents(self):
+        self.database.run("CREATE TABLE moved (id int NOT NULL); CREATE TABLE loose (id int)")
+        self.poll("moved", "incrementing", **{"incrementing.column.name": "id"})
+        self.lab.worker.put("/connectors/moved/stop")
+        change = {"offsets": [{"partition": {"table": "moved"}, "offset": {"incrementing": 1}}]}
+        self.assertEqual(self.lab.worker.request("PATCH", "/connectors/moved/offsets", change).status, 200)
+        self.database.run("INSERT INTO moved VALUES (1), (2)")
+        self.lab.worker.put("/connectors/moved/resume")
+        self.assertEqual(self.ids("moved", 1), [2])
+        self.poll("loose", "incrementing", **{"incrementing.column.name": "id"})
+        self.assertIn("admits null", self.lab.wait_for_failure("loose"))
+
+    def test_a_result_is_not_held_in_memory(self):
+        query = "SELECT n AS id, repeat('x', 100000) AS body FROM generate_series(1, 2500) n"
+        self.poll("huge", "bulk", **{"query": query, "topic.prefix": "q-huge", "poll.interval.ms": 600_000, "transforms": "id",
+                                     "transforms.id.type": "org.apache.kafka.connect.transforms.ReplaceField$Value", "transforms.id.include": "id"})
+        self.assertEqual(self.ids("huge", 2500), list(range(1, 2501)))
+        with open(f"/proc/{self.lab.worker.process.pid}/status", encoding="ascii") as status:
+            self.assertLess(next(int(line.split()[1]) for line in status if line.startswith("VmHWM")), 200_000)
+
+
+if __name__ == "__main__":
+    unittest.main()
