@@ -67,12 +67,13 @@ TaskResult<Database::Table> Database::describe(const std::string& table) {
 // A statement that removes from a table that is yet to be created gets no targets.
 TaskResult<> Database::prepare(const Statement& statement) {
   HW_ASSIGN(Table table, describe(statement.table));
+  const Statement& complete = statement.complete != nullptr ? *statement.complete : statement;
   std::string changes;
   if (table.columns.empty()) {
     if (!options_->creates_tables)
       return fatal(fmt::format("the table {} does not exist, and creating tables is disabled", statement.table));
     if (removes(statement)) return {};
-    changes = create_table_sql(statement, *options_) + ";";
+    changes = create_table_sql(complete, *options_) + ";";
   }
   for (const Column& column : std::span(statement.columns).subspan(statement.key_count)) {
     if (table.columns.contains(column.name) || (table.columns.empty() && !options_->adds_columns)) continue;

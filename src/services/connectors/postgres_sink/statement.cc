@@ -190,7 +190,8 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
 Statement Statement::without(std::span<const std::size_t> omitted, const Options& options) const {
   Statement update{.action = options.insert_mode == InsertMode::upsert ? Action::amend : Action::write,
                    .table = table,
-                   .key_count = key_count};
+                   .key_count = key_count,
+                   .complete = this};
   for (std::size_t i = 0; i < columns.size(); ++i)
     if (!std::ranges::binary_search(omitted, i)) update.columns.push_back(columns[i]);
   update.sql = change_sql(update, InsertMode::update);

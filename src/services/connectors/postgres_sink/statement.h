@@ -45,6 +45,7 @@ struct Statement {
   std::vector<Column> columns;  // the parameters, keys first
   std::size_t key_count = 0;
   std::string sql;
+  const Statement* complete = nullptr;  // the one that without() made this from, and which outlives it
 };
 
 // A record with its statement. All three outlive the change.
