@@ -228,8 +228,9 @@ TaskResult<postgres::Connection> open_connection(const Address& address, const T
 }
 
 std::string transaction_settings(const Address& address) {
-  std::string sql = "SELECT set_config('DateStyle', 'ISO', true), set_config('TimeZone', 'UTC', true), "
- "set_config('IntervalStyle', 'postgres', true)";
+  std::string sql =
+      "SELECT set_config('DateStyle', 'ISO', true), set_config('TimeZone', 'UTC', true), "
+      "set_config('IntervalStyle', 'postgres', true)";
   if (!address.search_path.empty())
     sql += fmt::format(", set_config('search_path', {}, true)", literal(address.search_path));
   return sql;

@@ -82,7 +82,7 @@ class QuerySource final : public SourceTask {
   bool is_ours(const TableName& table) const {
     const auto& list = options_.whitelist;
     const auto listed = std::ranges::find_if(list, [&](const std::string& entry) { return table.is_named_by(entry); });
-    const std::int64_t number = listed != list.end() ? listed - list.begin() : crc32c(as_bytes(table.full()));
+    const std::int64_t number = listed != list.end() ? listed - list.begin() : crypto::crc32c(as_bytes(table.full()));
     return number % context_.task_count() == context_.task_index();
   }
 
