@@ -57,7 +57,8 @@ void Task::process(std::size_t input) {
   current_input_ = input;
   for (const PreparedSource& source : sources_[input]) {
     if (source.event == nullptr || error_) continue;
-    stream_time_ = std::max(stream_time_, source.event->timestamp);
+    record_time_ = source.event->timestamp;
+    stream_time_ = std::max(stream_time_, record_time_);
     source.node->forward(*source.event);
   }
   if (!punctuations_.empty()) punctuate(Clock::stream_time, stream_time_);

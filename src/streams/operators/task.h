@@ -125,7 +125,8 @@ class Task {
   std::optional<Error>& error() { return error_; }
   // Whether an input record caused the error before it could change a store, so that those before it can be committed.
   bool has_failed_cleanly() const { return has_failed_cleanly_; }
-  std::int64_t stream_time() const { return stream_time_; }
+  // The timestamp of the last input record.
+  std::int64_t record_time() const { return record_time_; }
   TaskCounters& counters() { return counters_; }
   void drop() { ++counters_.dropped; }
   void fail(std::string text);
@@ -157,6 +158,7 @@ class Task {
   std::vector<std::vector<PreparedSource>> sources_;  // by input
   std::list<Punctuation> punctuations_;               // a punctuator may schedule another
   std::int64_t stream_time_ = -1;
+  std::int64_t record_time_ = -1;
   TaskCounters counters_;
   std::size_t current_input_ = 0;
   bool wants_commit_ = false;

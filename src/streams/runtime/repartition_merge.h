@@ -56,7 +56,7 @@ class RepartitionMerge {
   struct Lane {
     RecordQueue queue;
     std::int64_t next = 0;   // its records before this offset are queued or processed; see next_of()
-    std::int64_t time = -1;  // none of its records from `next` on has a lower one
+    std::int64_t time = -1;  // the last that its writer has told; of the record at `next` if has_unread
     std::int64_t heard_at = 0;
     bool is_following = true;  // the consumer has not passed a record of it that was not taken
     bool has_unread = false;   // a record at `next` did not fit; true unless is_following

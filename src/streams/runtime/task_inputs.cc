@@ -84,10 +84,10 @@ std::int64_t TaskInputs::next_time(Task& task) {
     } else if (const auto awaited = input.merge ? input.merge->awaited_time() : std::nullopt) {
       time = std::min(time, *awaited);
     } else if (input.has_unfetched()) {
-      time = -1;
+      time = std::min(time, task.record_time());
     }
   }
-  return std::max(time, task.stream_time());
+  return time;
 }
 
 bool TaskInputs::awaits_fetch() const {
@@ -97,7 +97,7 @@ bool TaskInputs::awaits_fetch() const {
 
 WatermarkSchedule::Progress TaskInputs::progress(Task& task) {
   const std::int64_t time = next_time(task);
-  WatermarkSchedule::Progress progress{.time = time == max_time ? task.stream_time() : time};
+  WatermarkSchedule::Progress progress{.time = time == max_time ? task.record_time() : time};
   for (const TaskInput& input : partitions) {
     const std::int64_t position = input.position();
     progress.offsets += position + input.fetched;

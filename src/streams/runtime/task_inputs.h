@@ -64,7 +64,8 @@ class TaskInputs {
     return idle_since_ ? std::optional(*idle_since_ + max_idle_ms) : std::nullopt;
   }
 
-  // The lowest stream time that the task can have after its next record, or max_time if no record is known to come.
+  // The timestamp of the next record; that of the last one while it is being fetched; max_time if none is known to
+  // come.
   std::int64_t next_time(Task& task);
   bool awaits_fetch() const;
   WatermarkSchedule::Progress progress(Task& task);

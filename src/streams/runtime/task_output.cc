@@ -16,7 +16,7 @@ Result<void> TaskOutput::send(std::size_t topic, kafka::Record& record, Nullable
   const TopicSpec& spec = task_->plan().graph.topics[topic];
   if (spec.ordered_writer) {
     headers_.assign(record.headers.begin(), record.headers.end());
-    headers_.push_back({time_header, WriterTime{task_->options().partition, task_->stream_time()}.encode(buffer_)});
+    headers_.push_back({time_header, WriterTime{task_->options().partition, task_->record_time()}.encode(buffer_)});
     record.headers = headers_;
   } else if (!spec.is_internal) {
     place_result(topics_.topics[topic].partitions, record, partition_key);

@@ -16,7 +16,7 @@ inline constexpr std::string_view time_header = "hw.t";
 // The value of that header. The last three fields are for watermarks.
 struct WriterTime {
   std::int32_t writer = 0;  // the partition of the task
-  std::int64_t time = -1;   // its stream time; the writer's later records have no lower one
+  std::int64_t time = -1;   // of the input record that it processes, or will process next
   bool is_watermark = false;
   bool is_behind = false;       // it has unread input, so readers wait for it
   std::int32_t generation = 0;  // of the group

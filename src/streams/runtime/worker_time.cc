@@ -108,7 +108,7 @@ void Worker::send_watermark(OwnedTask& owned, std::int64_t now) {
   Task& task = *owned.shared->task;
   // Input accumulates during a pause, and the first task that resumes must not overtake this one.
   const WatermarkSchedule::Progress progress =
-      is_paused_ ? WatermarkSchedule::Progress{task.stream_time(), 0, true, true} : owned.inputs.progress(task);
+      is_paused_ ? WatermarkSchedule::Progress{task.record_time(), 0, true, true} : owned.inputs.progress(task);
   if (task.error()) return;
   if (const std::optional<WriterTime> watermark = owned.watermarks->next(progress, now)) {
     owned.output->send_watermark(*watermark);
