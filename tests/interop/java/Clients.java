@@ -139,13 +139,14 @@ public final class Clients {
     /** Produces {@code count} records with headers and null keys and values among them, reads them back, compares. */
     private void codec(String codec, int count) throws Exception {
         String topic = "java-" + codec;
+        long start = System.currentTimeMillis() - 3_600_000;  // within the retention time
         List<ProducerRecord<byte[], byte[]>> sent = new ArrayList<>();
         List<Future<RecordMetadata>> acknowledged = new ArrayList<>();
         try (KafkaProducer<byte[], byte[]> producer = producer(codec)) {
             for (int i = 0; i < count; i++) {
                 byte[] key = i % 7 == 0 ? null : ("key-" + i).getBytes();
                 byte[] value = i % 11 == 0 ? null : ("value-" + i + "-" + "highwater ".repeat(i % 50)).getBytes();
-                ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(topic, 0, 1_700_000_000_000L + i, key, value);
+                ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(topic, 0, start + i, key, value);
                 record.headers().add("n", Integer.toString(i).getBytes()).add("empty", null);
                 sent.add(record);
                 acknowledged.add(producer.send(record));
