@@ -77,7 +77,6 @@ SqlResult<bool> HeadlessMode::apply(const LogState& state) {
       Submission submission{command_id(change.statement)};
       HW_ASSIGN(submission.command, change.prepare(engine, environment, Effects::perform));
       HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));
-      HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));
       const std::string& id = submission.command.query_id;
       if (id.empty() || engine.queries().contains(id)) return submission;
       Engine after = engine;
