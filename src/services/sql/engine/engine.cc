@@ -152,9 +152,11 @@ SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog&
 }
 
 // A replacement keeps the counts by which the query's repartition topics were created.
-SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, Environment& environment) const {
+SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, const std::string& query_id,
+                                                     Environment& environment) const {
   if (!statement.query) return PartitionCounts();
   const PersistentQuery* running = statement.or_replace ? query_of(statement.name) : nullptr;
+  if (const auto named = queries_.find(query_id); named != queries_.end()) running = &named->second;
   if (running == nullptr) return changed_partitions(*statement.query, catalog_, environment);
   PartitionCounts counts;
   for (const auto& [alias, source] : running->plan->analysis.sources) {
@@ -205,7 +207,7 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
   if (defines_source(statement) && statement.conditional && catalog_.find_source(statement.name)) return command;
-  HW_ASSIGN(command.partitions, choose_partitions(statement, environment));
+  HW_ASSIGN(command.partitions, choose_partitions(statement, command.query_id, environment));
   if (defines_source(statement)) {
     const Catalog current = with_partitions(catalog_, command.partitions);
     HW_ASSIGN(definition, located(define(statement, {current, properties, environment, effects}), statement.position));

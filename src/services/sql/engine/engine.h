@@ -121,7 +121,8 @@ class Engine {
                               Effects effects) const;
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
-  SqlResult<PartitionCounts> choose_partitions(const Statement& statement, Environment& environment) const;
+  SqlResult<PartitionCounts> choose_partitions(const Statement& statement, const std::string& query_id,
+                                               Environment& environment) const;
   SqlResult<PersistentQuery> require_query(const Statement& statement) const;
   std::vector<std::string> topics_named_by(const Statement& statement) const;
   SqlResult<Applied> dispatch(const Statement& statement, const Command& command);
