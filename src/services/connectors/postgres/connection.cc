@@ -129,10 +129,16 @@ TaskResult<> Connection::receive(short events, Milliseconds time) {
   HW_ASSIGN(const bool is_ready, wait_for(events, time));
   // Also if the socket is not ready, because TLS may hold bytes that it has read already.
   if (PQconsumeInput(native()) == 0) return lost();
+  has_activity_ = has_activity_ || is_ready;
   silence_ = is_ready ? Milliseconds(0) : silence_ + time;
   if (silence_ < options_.silence_limit) return {};
   silence_ = {};
   return check_silent_server();
+}
+
+bool Connection::is_closed() {
+  // The server's last message precedes the end of the stream.
+  return PQconsumeInput(native()) == 0 || PQconsumeInput(native()) == 0;
 }
 
 TaskResult<> Connection::check_silent_server() const {
@@ -175,6 +181,15 @@ TaskResult<Rows> Connection::next_result() {
 
 TaskResult<Rows> Connection::query(const std::string& sql) {
   if (PQsendQuery(native(), sql.c_str()) == 0) return lost();
+  return last_result();
+}
+
+TaskResult<Rows> Connection::query_one(const std::string& sql) {
+  if (PQsendQueryParams(native(), sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0) == 0) return lost();
+  return last_result();
+}
+
+TaskResult<Rows> Connection::last_result() {
   if (auto sent = flush(); !sent) return std::unexpected(sent.error());
   TaskResult<Rows> last;
   for (;;) {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "services/connect/api/connector.h"
 
@@ -37,6 +38,7 @@ class Rows {
   // Empty for null, and outside the result.
   std::string text(int row, int column) const;
   std::int64_t integer(int row, int column) const;
+  bool has_column(const std::string& quoted) const { return PQfnumber(result_.get(), quoted.c_str()) >= 0; }
   bool is_null(int row, int column) const { return PQgetisnull(result_.get(), row, column) != 0; }
   bool flag(int row, int column) const { return text(row, column) == "t"; }
   PGresult* native() const { return result_.get(); }
@@ -58,6 +60,8 @@ class Connection {
   TaskResult<Rows> query(const std::string& sql);
 
   TaskResult<> execute(const std::string& sql);
+  // Refuses several statements, so that a condition from elsewhere cannot end the transaction.
+  TaskResult<Rows> query_one(const std::string& sql);
 
   struct CopyData {
     std::string_view bytes;  // valid until the next call; empty if none have arrived
@@ -66,6 +70,10 @@ class Connection {
   TaskResult<CopyData> read_copy(Milliseconds wait);
   TaskResult<> write_copy(std::string_view bytes);
 
+  // Of an idle connection: whether the server has ended it, as after idle_session_timeout. Does not wait.
+  bool is_closed();
+  // Whether bytes have arrived since the last call.
+  bool take_activity() { return std::exchange(has_activity_, false); }
   // For a caller that has waited for the limit on silence itself. Asks on a second connection whether the server is
   // working for this one. If not, or without an answer, the error is retriable.
   TaskResult<> check_silent_server() const;
@@ -82,6 +90,7 @@ class Connection {
       : connection_(connection, PQfinish), settings_(std::move(settings)), options_(options), context_(&context) {}
 
   TaskResult<> establish();
+  TaskResult<Rows> last_result();
   TaskResult<bool> wait_for(short events, Milliseconds time);
   TaskResult<> receive(short events, Milliseconds time);
 
@@ -91,7 +100,8 @@ class Connection {
   ConnectionOptions options_;
   const TaskContext* context_;
   Milliseconds silence_{0};  // waited since the socket was last ready
-  bool is_probe_ = false;    // of check_silent_server(), so its own silence is final
+  bool has_activity_ = false;
+  bool is_probe_ = false;  // of check_silent_server(), so its own silence is final
 };
 
 inline constexpr std::size_t max_name_bytes = 63;  // PostgreSQL cuts longer ones in silence
