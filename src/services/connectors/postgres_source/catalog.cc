@@ -3,167 +3,158 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
+
+#include "foundation/base/try.h"
+#include "http/message.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
-using postgres::quote_name;
-using postgres::quote_text;
+using ColumnInfos = std::vector<ColumnInfo>;
 
-// Follows domains and one array to the type of the elements. The key is the replica identity's index if there is one,
-// because a delete has no other columns.
-constexpr std::string_view columns_query = R"(
-WITH RECURSIVE given(place, name, type, modifier) AS (VALUES {1}),
-resolved(place, type, modifier, is_array, depth) AS (
-  SELECT place, type::oid, modifier, false, 0 FROM given
+constexpr std::string_view attributes_query = R"(
+WITH indexes AS (
+  SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers, indisreplident, indisprimary, relname
+  FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+  WHERE indrelid = {0} AND indisunique AND (indisvalid OR indisprimary) AND indpred IS NULL AND indexprs IS NULL),
+key AS (
+  SELECT numbers FROM indexes WHERE indisreplident OR indisprimary OR NOT EXISTS (
+    SELECT FROM pg_attribute WHERE attrelid = {0} AND attnum = ANY (numbers) AND (NOT attnotnull OR attgenerated <> ''))
+  ORDER BY indisreplident DESC, indisprimary DESC, relname LIMIT 1)
+SELECT attname, atttypid, atttypmod, attnotnull, attgenerated <> '', (SELECT array_position(numbers, attnum) FROM key),
+       CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END
+FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+WHERE attrelid = {0} AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
+
+// Follows domains and one array to the type of the elements.
+constexpr std::string_view types_query = R"(
+WITH RECURSIVE resolved(place, type, modifier, is_array, depth) AS (
+  SELECT place, type::oid, modifier, false, 0 FROM (VALUES {}) given(place, type, modifier)
   UNION ALL
   SELECT place, CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.typelem END,
          CASE WHEN t.typtype = 'd' AND modifier < 0 THEN t.typtypmod ELSE modifier END, is_array OR t.typtype <> 'd', depth + 1
-  FROM resolved JOIN pg_type t ON t.oid = type WHERE t.typtype = 'd' OR (t.typcategory = 'A' AND t.typlen = -1 AND t.typstorage <> 'p' AND NOT is_array)),
-key AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers FROM pg_index
-        WHERE indrelid = {0} AND (indisprimary OR indisreplident) ORDER BY indisreplident DESC LIMIT 1)
-SELECT DISTINCT ON (g.place) coalesce(t.typname, 'text'), r.modifier, r.is_array, t.typtype = 'e',
-       (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid),
-       a.attnotnull, (SELECT array_position(numbers, a.attnum) FROM key), pg_get_expr(d.adbin, d.adrelid)
-FROM given g JOIN resolved r USING (place) LEFT JOIN pg_type t ON t.oid = r.type
-LEFT JOIN pg_attribute a ON a.attrelid = {0} AND a.attname = g.name
-LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
-ORDER BY g.place, r.depth DESC)";
+  FROM resolved JOIN pg_type t ON t.oid = type WHERE t.typtype = 'd' OR (t.typcategory = 'A' AND t.typlen = -1 AND t.typstorage <> 'p' AND NOT is_array))
+SELECT DISTINCT ON (place) coalesce(t.typname, 'text'), modifier, is_array, t.typtype = 'e',
+       (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
+FROM resolved LEFT JOIN pg_type t ON t.oid = type ORDER BY place, depth DESC)";
 
-TaskResult<> execute(postgres::Connection& connection, const std::string& sql) {
-  const auto done = connection.query(sql);
-  return done ? TaskResult<>() : std::unexpected(done.error());
+TaskResult<ColumnInfos> resolve_types(postgres::Connection& connection, const Relation& relation) {
+  ColumnInfos columns;
+  std::string given;
+  for (const RelationColumn& column : relation.columns) {
+    given += fmt::format("{}({}, {}, {})", given.empty() ? "" : ", ", columns.size(), column.type, column.modifier);
+    columns.push_back({.name = column.name, .is_identity = column.is_identity});
+  }
+  if (columns.empty()) return columns;
+  HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(types_query, given)));
+  for (int row = 0; ColumnInfo & column : columns) {
+    column.type = {rows.text(row, 0), static_cast<std::int32_t>(rows.integer(row, 1)), rows.flag(row, 2),
+                   rows.flag(row, 3), rows.text(row, 4)};
+    ++row;
+  }
+  return columns;
 }
 
-// Otherwise a key may be incomplete, or missing because the table was dropped.
-void key_from_identity(const Relation& relation, std::vector<ColumnInfo>& columns) {
-  if (relation.has_full_identity || std::ranges::none_of(relation.columns, &RelationColumn::is_identity)) return;
-  bool agrees = true;
-  for (std::size_t i = 0; i < columns.size(); ++i)
-    agrees = agrees && relation.columns[i].is_identity == columns[i].key_position.has_value();
-  for (std::size_t i = 0; i < columns.size() && !agrees; ++i) {
-    columns[i].key_position = relation.columns[i].is_identity ? std::optional(static_cast<int>(i)) : std::nullopt;
-    columns[i].is_required = columns[i].is_required || relation.columns[i].is_identity;
+// By name, or by place and type for a column that has been renamed since the change.
+const Attribute* find_attribute(const Relation& relation, std::size_t cell, const Attributes& attributes) {
+  const RelationColumn& column = relation.columns[cell];
+  for (const Attribute& attribute : attributes)
+    if (attribute.column.name == column.name) return &attribute;
+  for (std::size_t place = 0; const Attribute& attribute : attributes) {
+    if (attribute.is_generated || place++ != cell || attribute.column.type != column.type) continue;
+    if (std::ranges::count(relation.columns, attribute.column.name, &RelationColumn::name) == 0) return &attribute;
+  }
+  return nullptr;
+}
+
+// False if message.key.columns does not name the table.
+TaskResult<bool> key_from_options(const Relation& relation, const Options& options, ColumnInfos& columns) {
+  const auto rule = std::ranges::find_if(
+      options.key_columns, [&](const TableRule& known) { return known.tables.matches(full_name(relation)); });
+  if (rule == options.key_columns.end()) return false;
+  for (ColumnInfo& column : columns) column.key_position.reset();
+  for (int position = 0; const std::string_view name : http::split_list(rule->value)) {
+    Patterns pattern;
+    const int first = position;
+    if (pattern.add(name))
+      for (ColumnInfo& column : columns)
+        if (pattern.matches(column.name)) column.key_position = position++;
+    if (position == first)
+      return fatal(
+          fmt::format("message.key.columns names {}, which is no published column of {}", name, full_name(relation)));
+  }
+  return true;
+}
+
+// The catalog's key may be of a later time, or missing because the table was dropped.
+void key_from_identity(ColumnInfos& columns) {
+  const auto agrees = [](const ColumnInfo& column) { return column.is_identity == column.key_position.has_value(); };
+  if (std::ranges::all_of(columns, agrees)) return;
+  for (int position = 0; ColumnInfo & column : columns) {
+    column.key_position = column.is_identity ? std::optional(position++) : std::nullopt;
+    column.is_required = column.is_required || column.is_identity;
   }
 }
 
-TaskResult<std::vector<std::string>> unpublished_tables(postgres::Connection& connection, const Options& options) {
-  const auto tables = list_tables(connection, options);
-  if (!tables) return std::unexpected(tables.error());
-  const auto rows = connection.query("SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = " +
-                                     quote_text(options.publication));
-  if (!rows) return std::unexpected(rows.error());
-  std::set<std::string> published;
-  for (int row = 0; row < rows->size(); ++row)
-    published.insert(quoted_name({.schema = rows->text(row, 0), .name = rows->text(row, 1)}));
-  std::vector<std::string> names;
-  for (const Relation& table : *tables)
-    if (!published.contains(quoted_name(table))) names.push_back(quoted_name(table));
-  if (tables->empty() && options.publication_mode == "filtered")
-    return fatal("no table matches the include and exclude lists; they name tables as SCHEMA.TABLE");
-  return names;
+// A part of a key would give different rows the same key.
+TaskResult<> complete_key(const Relation& relation, const Attributes& attributes, ColumnInfos& columns,
+                          const Logger& log) {
+  const auto missing = std::ranges::find_if(attributes, [&](const Attribute& attribute) {
+    return attribute.key_position &&
+           std::ranges::count(columns, attribute.key_position, &ColumnInfo::key_position) == 0;
+  });
+  if (missing != attributes.end() && missing->is_generated)
+    return fatal(
+        fmt::format("the key of {} has the generated column {}, which PostgreSQL does not publish; "
+                    "choose other columns with message.key.columns, and set REPLICA IDENTITY FULL",
+                    full_name(relation), missing->column.name));
+  if (!relation.has_full_identity && std::ranges::any_of(columns, &ColumnInfo::is_identity)) {
+    key_from_identity(columns);
+  } else if (missing != attributes.end()) {
+    log.warn("Events of {} have no key while its column {} is not published", full_name(relation),
+             missing->column.name);
+    for (ColumnInfo& column : columns) column.key_position.reset();
+  }
+  return {};
 }
 
 }  // namespace
 
 std::string quoted_name(const Relation& relation) {
-  return quote_name(relation.schema) + "." + quote_name(relation.name);
+  return postgres::quote_name(relation.schema) + "." + postgres::quote_name(relation.name);
 }
 
-TaskResult<std::vector<Relation>> list_tables(postgres::Connection& connection, const Options& options) {
-  const auto rows = connection.query(
-      "SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
-      "WHERE relkind = 'r' AND relpersistence = 'p' ORDER BY nspname, relname");
-  if (!rows) return std::unexpected(rows.error());
-  std::vector<Relation> tables;
-  for (int row = 0; row < rows->size(); ++row) {
-    Relation table{.id = static_cast<std::uint32_t>(rows->integer(row, 0)),
-                   .schema = rows->text(row, 1),
-                   .name = rows->text(row, 2)};
-    if (options.captures(table.schema, table.name)) tables.push_back(std::move(table));
+std::string full_name(const Relation& relation) { return relation.schema + "." + relation.name; }
+
+TaskResult<Attributes> list_attributes(postgres::Connection& connection, const Relation& relation) {
+  HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(attributes_query, relation.id)));
+  Attributes attributes;
+  for (int row = 0; row < rows.size(); ++row) {
+    attributes.push_back({.column = {rows.text(row, 0), static_cast<std::uint32_t>(rows.integer(row, 1)),
+                                     static_cast<std::int32_t>(rows.integer(row, 2))},
+                          .is_required = rows.flag(row, 3),
+                          .is_generated = rows.flag(row, 4),
+                          .default_expression = rows.text(row, 6)});
+    if (!rows.is_null(row, 5)) attributes.back().key_position = static_cast<int>(rows.integer(row, 5));
   }
-  return tables;
+  return attributes;
 }
 
-TaskResult<std::vector<RelationColumn>> list_columns(postgres::Connection& connection, const Relation& relation) {
-  const auto rows = connection.query(
-      fmt::format("SELECT attname, atttypid, atttypmod FROM pg_attribute "
-                  "WHERE attrelid = {} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum",
-                  relation.id));
-  if (!rows) return std::unexpected(rows.error());
-  std::vector<RelationColumn> columns;
-  columns.reserve(static_cast<std::size_t>(rows->size()));
-  for (int row = 0; row < rows->size(); ++row)
-    columns.push_back({rows->text(row, 0), static_cast<std::uint32_t>(rows->integer(row, 1)),
-                       static_cast<std::int32_t>(rows->integer(row, 2))});
-  return columns;
-}
-
-TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation, const Options& options,
-                                 const Logger& log) {
-  std::vector<ColumnInfo> columns;
-  std::string given;
-  for (const RelationColumn& column : relation.columns) {
-    given += fmt::format("{}({}, {}, {}, {})", given.empty() ? "" : ", ", columns.size(), quote_text(column.name),
-                         column.type, column.modifier);
-    columns.push_back({.name = column.name});
+TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation,
+                                 const Attributes& attributes, const Options& options, const Logger& log) {
+  HW_ASSIGN(ColumnInfos columns, resolve_types(connection, relation));
+  for (std::size_t cell = 0; cell < columns.size(); ++cell) {
+    const Attribute* attribute = find_attribute(relation, cell, attributes);
+    if (attribute == nullptr) continue;
+    columns[cell].is_required = attribute->is_required;
+    columns[cell].key_position = attribute->key_position;
+    columns[cell].default_expression = attribute->default_expression;
   }
-  const auto rows =
-      columns.empty() ? postgres::Rows() : connection.query(fmt::format(columns_query, relation.id, given));
-  if (!rows) return std::unexpected(rows.error());
-  int row = 0;
-  for (ColumnInfo& column : columns) {
-    column.type = {rows->text(row, 0), static_cast<std::int32_t>(rows->integer(row, 1)), rows->flag(row, 2),
-                   rows->flag(row, 3), rows->text(row, 4)};
-    column.is_required = rows->flag(row, 5);
-    if (!rows->text(row, 6).empty()) column.key_position = static_cast<int>(rows->integer(row, 6));
-    column.default_expression = rows->text(row++, 7);
-  }
-  key_from_identity(relation, columns);
-  return Table(relation.schema, relation.name, columns, options, log);
-}
-
-TaskResult<> prepare_publication(postgres::Connection& connection, const Options& options, const Logger& log) {
-  const std::string name = quote_name(options.publication);
-  const auto found =
-      connection.query("SELECT 1 FROM pg_publication WHERE pubname = " + quote_text(options.publication));
-  if (!found) return std::unexpected(found.error());
-  if (found->size() == 0) {
-    if (options.publication_mode == "disabled")
-      return fatal(fmt::format("the publication {} does not exist, and publication.autocreate.mode is disabled", name));
-    const char* scope = options.publication_mode == "all_tables" ? " FOR ALL TABLES" : "";
-    if (auto created = execute(connection, "CREATE PUBLICATION " + name + scope); !created) return created;
-  }
-  const auto missing = unpublished_tables(connection, options);
-  if (!missing) return std::unexpected(missing.error());
-  for (const std::string& table : *missing) {
-    if (options.publication_mode != "filtered") {
-      log.warn("The table {} is not in the publication {}, so its changes are not captured", table, name);
-    } else if (auto added = execute(connection, fmt::format("ALTER PUBLICATION {} ADD TABLE ONLY {}", name, table));
-               !added) {
-      return added;
-    }
-  }
-  return {};
-}
-
-TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const Options& options) {
-  const auto rows = connection.query(
-      "SELECT confirmed_flush_lsn - '0/0', wal_status = 'lost', plugin = 'pgoutput' AND database = current_database(), "
-      "active, restart_lsn - '0/0', "
-      "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0' "
-      "FROM pg_replication_slots WHERE slot_name = " +
-      quote_text(options.slot));
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->size() == 0) return std::nullopt;
-  if (!rows->flag(0, 2))
-    return fatal(fmt::format("the replication slot {} belongs to another database or plugin; choose another slot.name",
-                             options.slot));
-  // Until its reader has gone, the slot may advance beyond the offset that this task has read.
-  if (rows->flag(0, 3))
-    return retriable(fmt::format("the replication slot {} is active for another connection", options.slot));
-  return Slot{rows->integer(0, 0), rows->flag(0, 1), rows->integer(0, 4), rows->integer(0, 5)};
+  HW_ASSIGN(const bool has_own_key, key_from_options(relation, options, columns));
+  if (!has_own_key) HW_TRY(complete_key(relation, attributes, columns, log));
+  auto table = Table::create(relation.schema, relation.name, columns, options, log);
+  if (!table) return fatal(table.error().text);
+  return std::move(*table);
 }
 
 }  // namespace highwater::connect::postgres_source

@@ -1,6 +1,7 @@
-// What the source reads from PostgreSQL's catalog, and the publication that it creates.
+// The columns, key and types of a table, from PostgreSQL's catalog.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,24 +10,25 @@
 
 namespace highwater::connect::postgres_source {
 
-struct Slot {
-  Lsn confirmed = 0;
-  bool is_lost = false;  // the server has removed log that it needs
-  Lsn restart = 0;       // it has no change before this
-  Lsn log_end = 0;       // of the server
+// A column as it is today.
+struct Attribute {
+  RelationColumn column;
+  bool is_required = false;
+  bool is_generated = false;
+  // In the replica identity's index, because a delete has no other columns. Otherwise in the primary key, or else in
+  // the first unique index on columns that are NOT NULL.
+  std::optional<int> key_position;
+  std::string default_expression;
 };
+using Attributes = std::vector<Attribute>;
 
 std::string quoted_name(const Relation& relation);
+std::string full_name(const Relation& relation);
 
-// The captured tables, ordered by name, without their columns.
-TaskResult<std::vector<Relation>> list_tables(postgres::Connection& connection, const Options& options);
-// Those that pgoutput sends.
-TaskResult<std::vector<RelationColumn>> list_columns(postgres::Connection& connection, const Relation& relation);
-// Adds what pgoutput does not send: the names of types, the key, defaults and NOT NULL. These are today's.
-TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation, const Options& options,
-                                 const Logger& log);
-TaskResult<> prepare_publication(postgres::Connection& connection, const Options& options, const Logger& log);
-// A slot in use is a retriable error.
-TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const Options& options);
+// None if the table was dropped.
+TaskResult<Attributes> list_attributes(postgres::Connection& connection, const Relation& relation);
+// Adds what pgoutput does not send: the names of types, the key, defaults and NOT NULL.
+TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation,
+                                 const Attributes& attributes, const Options& options, const Logger& log);
 
 }  // namespace highwater::connect::postgres_source

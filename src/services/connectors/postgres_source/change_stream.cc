@@ -4,60 +4,100 @@
 
 #include <algorithm>
 
-#include "services/connectors/postgres_source/catalog.h"
+#include "foundation/base/try.h"
 #include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
-constexpr Milliseconds idle_time{25};
+constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
+
+// The columns are id, type and data.
+Signal signal_of_row(const Tuple& row) {
+  const auto text = [&](std::size_t cell) { return cell < row.size() ? row[cell].text : ""; };
+  const auto data = Json::parse(text(2).empty() ? "{}" : text(2));
+  // Without its data, a stop-snapshot would stop every table.
+  return {std::string(text(0)), std::string(text(1)) + (data ? "" : " with malformed JSON"), data.value_or(Json())};
+}
 
 }  // namespace
 
-TaskResult<postgres::Connection> open_replication(const Options& options, const TaskContext& context) {
-  postgres::Settings settings = options.connection;
-  settings["replication"] = "database";
-  return postgres::Connection::open(std::move(settings), context);
+ChangeStream::ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
+                           IncrementalSnapshot& incremental, const Options& options, SourceContext& context)
+    : connection_(std::move(connection)),
+      incremental_(&incremental),
+      options_(&options),
+      context_(&context),
+      tables_(options, context),
+      position_(position),
+      replay_(replay),
+      silence_due_(Clock::now() + options.connection_options.silence_limit / 2) {
+  if (!options.transaction_topic.empty()) transactions_.emplace(options.transaction_topic);
 }
 
-TaskResult<ChangeStream> ChangeStream::start(const Position& position, const Options& options, SourceContext& context) {
-  auto connection = open_replication(options, context);
-  if (!connection) return std::unexpected(connection.error());
-  const auto started =
-      connection->query(fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})",
-                                    postgres::quote_name(options.slot), format_lsn(position.lsn),
-                                    postgres::quote_text(postgres::quote_name(options.publication))));
-  if (!started) return std::unexpected(started.error());
+TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position position,
+                                             IncrementalSnapshot& incremental, const Options& options,
+                                             SourceContext& context) {
+  const Lsn confirmed = replication.server.slot->confirmed;
+  position.lsn = std::max(position.lsn, confirmed);  // after Debezium
+  position.timeline = replication.server.timeline;
+  position.is_own = true;
+  if (!position.last || position.last->publication != options.publication)
+    position.last = {.commit = position.lsn, .publication = options.publication};
+  const ReplayCheck replay(position, confirmed);
+  HW_TRY(replication.connection.execute(
+      fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})",
+                  postgres::quote_name(options.slot), format_lsn(replay.start()),
+                  postgres::quote_text(postgres::quote_name(options.publication)))));
   context.log().info("Reading the replication slot {} from {}", options.slot, format_lsn(position.lsn));
-  return ChangeStream(std::move(*connection), position, options, context);
+  incremental.on_new_stream(*position.last);
+  return ChangeStream(std::move(replication.connection), position, replay, incremental, options, context);
 }
 
-TaskResult<std::optional<Position>> ChangeStream::read(SourceBatch& batch) {
-  // A batch ends with a transaction if it can.
-  for (std::size_t bytes = 0; bytes < (commit_lsn_ == 0 ? batch_bytes / 2 : batch_bytes);) {
-    // The rest of a transaction is on its way, so it is worth waiting for.
-    const bool is_idle = bytes == 0 && commit_lsn_ == 0;
-    const auto data = connection_.read_copy(Milliseconds(is_idle ? 0 : bytes == 0 ? 200 : 1));
-    if (!data) return std::unexpected(data.error());
-    if (data->is_end) return retriable("PostgreSQL ended the replication stream");
-    if (data->bytes.empty() && is_idle) batch.idle_time = idle_time;
-    if (data->bytes.empty()) break;
-    if (bytes == 0) origin_.now_us = wall_clock_us();
-    bytes += data->bytes.size() + event_overhead_bytes / 2;
-    if (const auto parsed = parse_message(data->bytes, message_); !parsed) return fatal(parsed.error().text);
-    if (auto handled = handle(batch.records); !handled) return std::unexpected(handled.error());
-    if (message_.kind == Message::Kind::keepalive && message_.wants_reply) break;
-  }
+TaskResult<bool> ChangeStream::read(SourceBatch& batch) {
+  HW_TRY(read_messages(batch));
   // Changes of other tables and databases also move the position, so that the slot does not retain their log.
-  if (wall_clock_us() >= status_due_us_) {
+  if (Clock::now() >= status_due_) {
     owes_position_ = owes_position_ || position_.lsn > reported_;
-    if (auto sent = send_status(); !sent) return std::unexpected(sent.error());
+    status_due_ = Clock::now() + options_->status_interval;
+    HW_TRY(send_status(!replay_.is_done()));
   }
-  batch.ends_transaction = commit_lsn_ == 0;
-  if (batch.records.empty() && !(owes_position_ && batch.ends_transaction)) return std::nullopt;
+  batch.ends_transaction = commit_lsn_ == 0 && replay_.is_done();
+  if (batch.records.empty() && !(owes_position_ && batch.ends_transaction)) return false;
   owes_position_ = !batch.ends_transaction;
   reported_ = position_.lsn;
-  return position_;
+  return true;
+}
+
+TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
+  const Clock::time_point now = Clock::now();
+  origin_.now_us = wall_clock_us();
+  std::size_t bytes = 0;
+  // A batch ends with a transaction if it can.
+  while (bytes < (commit_lsn_ == 0 ? batch_bytes / 2 : batch_bytes)) {
+    HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(bytes == 0 ? 0 : 1)));
+    if (data.is_end) return retriable("PostgreSQL ended the replication stream");
+    if (data.bytes.empty()) break;
+    bytes += data.bytes.size() + event_overhead_bytes / 2;
+    if (const auto parsed = parse_message(data.bytes, message_); !parsed) return fatal(parsed.error().text);
+    HW_TRY(handle(batch.records));
+    if (message_.kind == Message::Kind::keepalive && message_.wants_reply) break;
+    if (commit_lsn_ == 0 && Clock::now() - now > longest_batch) break;
+  }
+  if (bytes == 0) batch.idle_socket = PQsocket(connection_.native());
+  // A large message may take longer than the limit on silence.
+  if (!connection_.take_activity() && bytes == 0) return check_silence();
+  awaits_reply_ = false;
+  silence_due_ = Clock::now() + options_->connection_options.silence_limit / 2;
+  return {};
+}
+
+TaskResult<> ChangeStream::check_silence() {
+  if (Clock::now() < silence_due_) return {};
+  // A server that decodes a large transaction of other tables may answer late.
+  if (std::exchange(awaits_reply_, true)) HW_TRY(connection_.check_silent_server());
+  silence_due_ = Clock::now() + options_->connection_options.silence_limit / 2;
+  return send_status(true);
 }
 
 TaskResult<> ChangeStream::handle(std::vector<Record>& records) {
@@ -66,7 +106,7 @@ TaskResult<> ChangeStream::handle(std::vector<Record>& records) {
     case keepalive:
       return handle_keepalive();
     case relation:
-      return handle_relation();
+      return tables_.describe(message_.relation);
     case insert:
       return handle_change('c', records);
     case update:
@@ -76,24 +116,28 @@ TaskResult<> ChangeStream::handle(std::vector<Record>& records) {
     case truncate:
       return handle_change('t', records);
     case begin:
-      commit_lsn_ = message_.commit_lsn;
-      changes_read_ = 0;
-      origin_.time_us = message_.time_us;
-      origin_.transaction = message_.transaction;
-      return {};
+      return handle_begin(records);
     case commit:
-      commit_lsn_ = 0;
-      origin_.last_commit = message_.commit_lsn;
-      position_ = {.lsn = message_.commit_lsn};
-      return {};
+      return handle_commit(records);
     case other:
       return {};
   }
   return {};
 }
 
+std::unexpected<TaskError> ChangeStream::diverged(Lsn lsn) {
+  has_diverged_ = true;
+  return fatal(
+      fmt::format("this server's log differs at {} from the one that was read up to the connector's offset {}, "
+                  "as after a restore",
+                  format_lsn(lsn), format_lsn(position_.lsn)));
+}
+
 TaskResult<> ChangeStream::handle_keepalive() {
-  if (commit_lsn_ == 0) position_.lsn = std::max(position_.lsn, message_.lsn);
+  if (commit_lsn_ == 0) {
+    if (!replay_.is_done() && !replay_.on_progress(message_.lsn)) return diverged(position_.last->commit);
+    if (replay_.is_done()) position_.lsn = std::max(position_.lsn, message_.lsn);
+  }
   if (!message_.wants_reply) return {};
   // A server that shuts down asks until all that it sent is confirmed.
   if (commit_lsn_ == 0 && position_.lsn > confirmed_) {
@@ -103,53 +147,80 @@ TaskResult<> ChangeStream::handle_keepalive() {
   return send_status();
 }
 
-TaskResult<> ChangeStream::handle_relation() {
-  const Relation& relation = message_.relation;
-  std::optional<Table>& table = tables_[relation.id];
-  table.reset();
-  if (!options_->captures(relation.schema, relation.name)) return {};
-  if (!catalog_) {
-    auto opened = postgres::Connection::open(options_->connection, *context_);
-    if (!opened) return std::unexpected(opened.error());
-    catalog_ = std::move(*opened);
+TaskResult<> ChangeStream::handle_begin(std::vector<Record>& records) {
+  commit_lsn_ = message_.commit_lsn;
+  if (!replay_.is_done() && !replay_.on_begin(commit_lsn_, message_.time_us)) return diverged(commit_lsn_);
+  changes_read_ = 0;
+  origin_.time_us = message_.time_us;
+  origin_.transaction = message_.transaction;
+  LastTransaction& last = *position_.last;
+  last.commit = commit_lsn_;
+  last.time_us = message_.time_us;
+  last.id = static_cast<std::uint32_t>(message_.transaction);
+  incremental_->on_transaction(last.id, records);
+  return {};
+}
+
+TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
+  origin_.last_commit = message_.commit_lsn;
+  if (std::exchange(commit_lsn_, 0) < position_.lsn) {
+    replay_.on_progress(message_.commit_lsn);
+    return {};
   }
-  auto described = describe_table(*catalog_, relation, *options_, context_->log());
-  if (!described) return std::unexpected(described.error());
-  table = std::move(*described);
+  if (transactions_) transactions_->end(origin_, message_.commit_lsn, records);
+  position_.lsn = message_.commit_lsn;
+  position_.open_commit = position_.changes = 0;
   return {};
 }
 
 TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& records) {
+  if (commit_lsn_ < position_.lsn) return {};
   // The server sends a transaction from its start, and always in the same order.
-  if (++changes_read_ <= position_.changes && commit_lsn_ == position_.open_commit) return {};
-  position_.open_commit = commit_lsn_;
-  position_.changes = changes_read_;
-  if (options_->skips(operation)) return {};
+  const bool is_delivered = ++changes_read_ <= position_.changes && commit_lsn_ == position_.open_commit;
+  if (is_delivered && !transactions_) return {};
+  if (!is_delivered) {
+    position_.open_commit = commit_lsn_;
+    position_.changes = changes_read_;
+  }
   origin_.lsn = message_.lsn;
-  const Tuple* before = operation != 't' && message_.has_before ? &message_.before : nullptr;
-  const Tuple* after = operation == 'c' || operation == 'u' ? &message_.after : nullptr;
   for (const std::uint32_t id : message_.tables) {
-    const auto found = tables_.find(id);
-    if (found == tables_.end()) return fatal("PostgreSQL sent a change of a table that it did not describe");
-    const std::optional<Table>& table = found->second;
-    if (!table) continue;
-    const auto appended = table->append_events(operation, before, after, origin_, records);
-    if (appended) continue;
-    auto skipped = context_->reject(
-        fmt::format("the change of {} at {}: {}", table->full_name(), format_lsn(message_.lsn), appended.error().text));
-    if (!skipped) return skipped;
+    StreamTable* table = tables_.find(id);
+    if (table == nullptr) return fatal("PostgreSQL sent a change of a table that it did not describe");
+    if (table->has_signals && operation == 'c' && !is_delivered)
+      HW_TRY(incremental_->on_signal(signal_of_row(message_.after)));
+    if (table->events && !options_->skips(operation)) HW_TRY(append_events(*table, operation, is_delivered, records));
   }
   return {};
 }
 
-TaskResult<> ChangeStream::confirm(Lsn lsn) {
-  confirmed_ = std::max(confirmed_, lsn);
-  return connection_.write_copy(status_update(position_.lsn, confirmed_, wall_clock_us()));
+// The events of a delivered change are only counted.
+TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, bool is_delivered,
+                                         std::vector<Record>& records) {
+  const bool has_before = operation != 't' && message_.has_before;
+  const Change change{operation, has_before ? &message_.before : nullptr,
+                      operation == 'c' || operation == 'u' ? &message_.after : nullptr,
+                      has_before && message_.is_before_partial};
+  if (operation == 'u' && change.is_before_partial && !is_delivered)
+    HW_TRY(tables_.fill_moved_row(table, position_.last->id, message_.before, message_.after));
+  const std::size_t first = records.size();
+  const auto appended = table.events->append_events(change, origin_, records);
+  if (transactions_) transactions_->add(table.events->full_name(), origin_, records, first);
+  if (is_delivered) records.resize(first);
+  if (appended || is_delivered) return {};
+  return reject_row(*options_, *context_,
+                    fmt::format("the change of {} at {}: {}", table.events->full_name(), format_lsn(message_.lsn),
+                                appended.error().text));
 }
 
-TaskResult<> ChangeStream::send_status() {
-  status_due_us_ = wall_clock_us() + (options_->status_interval.count() * 1000);
-  return confirm(confirmed_);
+TaskResult<> ChangeStream::confirm(Lsn lsn) {
+  // An earlier stream may have produced the offset. Confirming it would end the replay's evidence.
+  if (replay_.is_done()) confirmed_ = std::max(confirmed_, lsn);
+  return send_status();
+}
+
+TaskResult<> ChangeStream::send_status(bool wants_reply) {
+  const Lsn received = replay_.is_done() ? position_.lsn : replay_.start();
+  return connection_.write_copy(status_update(received, confirmed_, wall_clock_us(), wants_reply));
 }
 
 }  // namespace highwater::connect::postgres_source

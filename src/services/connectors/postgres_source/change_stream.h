@@ -2,49 +2,67 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 
-#include "services/connectors/postgres_source/position.h"
-#include "services/connectors/postgres_source/table.h"
+#include "services/connectors/postgres_source/incremental_snapshot.h"
+#include "services/connectors/postgres_source/metadata_records.h"
+#include "services/connectors/postgres_source/replication.h"
+#include "services/connectors/postgres_source/stream_tables.h"
 
 namespace highwater::connect::postgres_source {
 
-TaskResult<postgres::Connection> open_replication(const Options& options, const TaskContext& context);
-
 class ChangeStream {
  public:
-  static TaskResult<ChangeStream> start(const Position& position, const Options& options, SourceContext& context);
+  // The server has the slot, and find_gap() has found none. The references outlive the stream.
+  static TaskResult<ChangeStream> start(Replication replication, Position position, IncrementalSnapshot& incremental,
+                                        const Options& options, SourceContext& context);
 
-  // Returns the position after the records, unless it is not worth an offset yet.
-  TaskResult<std::optional<Position>> read(SourceBatch& batch);
+  // Returns whether the position is worth an offset even without records. If the server had nothing to send, the batch
+  // has an idle_socket.
+  TaskResult<bool> read(SourceBatch& batch);
+  // When read() has work even if the server sends nothing.
+  Clock::time_point due() const { return std::min(status_due_, silence_due_); }
+  const Position& position() const { return position_; }
+  // After an error of read(): whether the server's log differs from the one that the position is of.
+  bool has_diverged() const { return has_diverged_; }
   TaskResult<> confirm(Lsn lsn);
-  TaskResult<> send_status();
+  TaskResult<> send_status(bool wants_reply = false);
 
  private:
-  ChangeStream(postgres::Connection connection, const Position& position, const Options& options,
-               SourceContext& context)
-      : connection_(std::move(connection)), options_(&options), context_(&context), position_(position) {}
+  ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
+               IncrementalSnapshot& incremental, const Options& options, SourceContext& context);
 
+  TaskResult<> read_messages(SourceBatch& batch);
+  TaskResult<> check_silence();
   TaskResult<> handle(std::vector<Record>& records);
   TaskResult<> handle_keepalive();
-  TaskResult<> handle_relation();
+  TaskResult<> handle_begin(std::vector<Record>& records);
+  TaskResult<> handle_commit(std::vector<Record>& records);
   TaskResult<> handle_change(char operation, std::vector<Record>& records);
+  TaskResult<> append_events(StreamTable& table, char operation, bool is_delivered, std::vector<Record>& records);
+  std::unexpected<TaskError> diverged(Lsn lsn);
 
   postgres::Connection connection_;
-  std::optional<postgres::Connection> catalog_;
+  IncrementalSnapshot* incremental_;
   const Options* options_;
   SourceContext* context_;
-  std::map<std::uint32_t, std::optional<Table>> tables_;  // nothing for one that is not captured
+  StreamTables tables_;
+  std::optional<TransactionRecords> transactions_;
   Message message_;
   Origin origin_;
-  Position position_;
-  Lsn commit_lsn_ = 0;  // of the transaction being read; zero between transactions
+
+  Position position_;  // it moves only after replay_ is done
+  ReplayCheck replay_;
+  bool has_diverged_ = false;
+  Lsn commit_lsn_ = 0;  // of the transaction being read; zero between transactions. Below position_.lsn in a replay
   std::int64_t changes_read_ = 0;
   Lsn reported_ = 0;
   Lsn confirmed_ = 0;
   bool owes_position_ = false;
-  std::int64_t status_due_us_ = 0;
+
+  Clock::time_point status_due_;
+  Clock::time_point silence_due_;  // half the limit on silence after the last message, or after asking for one
+  bool awaits_reply_ = false;
 };
 
 }  // namespace highwater::connect::postgres_source

@@ -1,9 +1,13 @@
 #include "services/connectors/postgres_source/column_type.h"
 
 #include <algorithm>
+#include <bit>
+#include <cctype>
 #include <vector>
 
 #include "foundation/base/whole_number.h"
+#include "foundation/crypto/base64.h"
+#include "foundation/json/json.h"
 #include "services/connect/api/config.h"
 #include "services/connectors/postgres_source/time_text.h"
 #include "services/datetime/calendar.h"
@@ -29,13 +33,12 @@ std::optional<Value> as_integer(Type type, std::optional<std::int64_t> number, s
   return number ? std::optional(Value::integer(type, datetime::floor_div(*number, unit))) : std::nullopt;
 }
 
-std::optional<Value> parse_hex(std::string_view text) {
-  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
+std::string bytes_of_hex(std::string_view digits) {
   const auto digit = [](char letter) { return letter <= '9' ? letter - '0' : letter - 'a' + 10; };
-  std::string bytes((text.size() / 2) - 1, '\0');
+  std::string bytes(digits.size() / 2, '\0');
   for (std::size_t i = 0; i < bytes.size(); ++i)
-    bytes[i] = static_cast<char>((digit(text[(2 * i) + 2]) * 16) + digit(text[(2 * i) + 3]));
-  return Value::bytes(bytes);
+    bytes[i] = static_cast<char>((digit(digits[2 * i]) * 16) + digit(digits[(2 * i) + 1]));
+  return bytes;
 }
 
 // Little-endian, without high zero bytes.
@@ -47,16 +50,83 @@ Value parse_bits(std::string_view text) {
   return Value::bytes(bytes);
 }
 
-// Such as -$1,234.50 in any locale. The last two digits are the fraction.
-std::string money_as_number(std::string_view text) {
-  std::string digits;
+// Such as -$1,234.50 in any locale. The last `scale` digits are the fraction.
+std::string money_as_number(std::string_view text, int scale) {
+  std::string digits = text.contains('-') || text.contains('(') ? "-" : "";
   for (const char letter : text)
     if (letter >= '0' && letter <= '9') digits += letter;
-  if (digits.size() > 2) digits.insert(digits.size() - 2, ".");
-  return (text.contains('-') || text.contains('(') ? "-" : "") + digits;
+  const auto units = whole_number<std::int64_t>(digits);
+  return units ? Decimal(*units, scale).to_string() : "";
 }
 
-bool is_special_number(std::string_view text) { return text == "NaN" || text.ends_with("Infinity"); }
+// As Debezium names them; empty for an ordinary number.
+std::string_view special_number(std::string_view text) {
+  if (text == "NaN") return "NAN";
+  return text == "Infinity" ? "POSITIVE_INFINITY" : text == "-Infinity" ? "NEGATIVE_INFINITY" : "";
+}
+
+int numeric_precision(std::int32_t modifier) { return (modifier - 4) >> 16; }
+int numeric_scale(std::int32_t modifier) { return (((modifier - 4) & 0x7ff) ^ 1024) - 1024; }  // 11 bits with a sign
+
+// Takes an item of an array or hstore, which is quoted or ends at a comma. Nothing for NULL.
+std::optional<std::string> take_item(std::string_view& text) {
+  const bool is_quoted = text.starts_with('"');
+  std::string item;
+  std::size_t at = is_quoted ? 1 : 0;
+  for (; at < text.size() && text[at] != (is_quoted ? '"' : ','); ++at)
+    item += text[at] == '\\' && at + 1 < text.size() ? text[++at] : text[at];
+  text.remove_prefix(std::min(at + (is_quoted ? 1 : 0), text.size()));
+  if (!is_quoted && item == "NULL") return std::nullopt;
+  return item;
+}
+
+bool take_separator(std::string_view& text, std::string_view separator) {
+  if (!text.starts_with(separator)) return false;
+  text.remove_prefix(separator.size());
+  return true;
+}
+
+// "a"=>"1", "b"=>NULL
+std::optional<Value> parse_hstore(std::string_view text, Type type) {
+  Json object = Json::object();
+  std::vector<Value> entries;
+  while (!text.empty()) {
+    const auto key = take_item(text);
+    if (!key || !take_separator(text, "=>")) return std::nullopt;
+    const auto value = take_item(text);
+    if (!text.empty() && !take_separator(text, ", ")) return std::nullopt;
+    if (type == Type::string) {
+      object.add(*key, value ? Json(*value) : Json());
+    } else {
+      entries.insert(entries.end(), {Value::string(*key), value ? Value::string(*value) : Value()});
+    }
+  }
+  return type == Type::string ? Value::string(object.dump()) : Value::map(std::move(entries));
+}
+
+Schema point_schema() {
+  return Schema::structure({{"x", Type::float64},
+                            {"y", Type::float64},
+                            {"wkb", Schema(Type::bytes).optional()},
+                            {"srid", Schema(Type::int32).optional()}})
+      .with_name("io.debezium.data.geometry.Point")
+      .with_version(1)
+      .with_doc("Geometry (POINT)");
+}
+
+// (1.5,2)
+std::optional<Value> parse_point(std::string_view text) {
+  const std::size_t comma = text.find(',');
+  if (!text.starts_with('(') || !text.ends_with(')') || comma == std::string_view::npos) return std::nullopt;
+  const auto x = whole_number<double>(text.substr(1, comma - 1));
+  const auto y = whole_number<double>(text.substr(comma + 1, text.size() - comma - 2));
+  if (!x || !y) return std::nullopt;
+  std::string well_known("\1\1\0\0\0", 5);  // little-endian, a point
+  for (const double coordinate : {*x, *y})
+    for (int shift = 0; shift < 64; shift += 8)
+      well_known += static_cast<char>(std::bit_cast<std::uint64_t>(coordinate) >> shift);
+  return Value::structure({Value::float64(*x), Value::float64(*y), Value::bytes(well_known), Value()});
+}
 
 }  // namespace
 
@@ -64,16 +134,22 @@ ColumnType ColumnType::find_numeric(std::int32_t modifier, const TypeOptions& op
   if (options.decimal_mode == "double") return {Form::floating, Type::float64};
   const bool is_text = options.decimal_mode == "string";
   if (modifier < 4) {
-    if (is_text) return {Form::text, Type::string};
+    if (is_text) return {Form::number_text, Type::string};
     return {Form::variable_decimal, Schema::structure({{"scale", Type::int32}, {"value", Type::bytes}})
                                         .with_name("io.debezium.data.VariableScaleDecimal")
                                         .with_version(1)
                                         .with_doc("Variable scaled decimal")};
   }
-  const int scale = (((modifier - 4) & 0x7ff) ^ 1024) - 1024;  // 11 bits with a sign
-  ColumnType type(Form::decimal, is_text ? Type::string : Schema::decimal((modifier - 4) >> 16, scale));
+  const int scale = numeric_scale(modifier);
+  ColumnType type(Form::decimal, is_text ? Type::string : Schema::decimal(numeric_precision(modifier), scale));
   type.scale_ = scale;
   return type;
+}
+
+ColumnType ColumnType::find_binary(const TypeOptions& options) {
+  const std::string& mode = options.binary_mode;
+  if (mode == "bytes") return {Form::bytes, Type::bytes};
+  return {mode == "hex" ? Form::hex : mode == "base64" ? Form::base64 : Form::base64_url, Type::string};
 }
 
 std::optional<ColumnType> ColumnType::find_temporal(const TypeInfo& info, const TypeOptions& options) {
@@ -95,8 +171,9 @@ std::optional<ColumnType> ColumnType::find_temporal(const TypeInfo& info, const 
   if (info.name == "timetz") return ColumnType(Form::zoned_time, logical(Type::string, "time.ZonedTime"), 0);
   if (info.name == "timestamptz")
     return ColumnType(Form::zoned_timestamp, logical(Type::string, "time.ZonedTimestamp"), digits);
-  if (info.name == "interval") return ColumnType(Form::interval, logical(Type::int64, "time.MicroDuration"));
-  return std::nullopt;
+  if (info.name != "interval") return std::nullopt;
+  return ColumnType(Form::interval, options.has_text_intervals ? logical(Type::string, "time.Interval")
+                                                               : logical(Type::int64, "time.MicroDuration"));
 }
 
 std::optional<ColumnType> ColumnType::find_scalar(const TypeInfo& info, const TypeOptions& options) {
@@ -113,8 +190,12 @@ std::optional<ColumnType> ColumnType::find_scalar(const TypeInfo& info, const Ty
   if (name == "float4") return ColumnType(Form::floating, Type::float32);
   if (name == "float8") return ColumnType(Form::floating, Type::float64);
   if (name == "numeric") return find_numeric(info.modifier, options);
-  if (name == "money") return find_numeric(4 + 2, options);
-  if (name == "bytea") return ColumnType(Form::hex, Type::bytes);
+  if (name == "money") return find_numeric(4 + options.money_digits, options);
+  if (name == "bytea") return find_binary(options);
+  if (name == "point") return ColumnType(Form::point, point_schema());
+  if (name == "hstore")
+    return ColumnType(Form::hstore, options.has_hstore_maps ? Schema::map(Type::string, Schema(Type::string).optional())
+                                                            : logical(Type::string, "data.Json"));
   if (name == "json" || name == "jsonb") return ColumnType(Form::text, logical(Type::string, "data.Json"));
   if (name == "uuid") return ColumnType(Form::text, logical(Type::string, "data.Uuid"));
   if (name == "xml") return ColumnType(Form::text, logical(Type::string, "data.Xml"));
@@ -128,41 +209,41 @@ std::optional<ColumnType> ColumnType::find_scalar(const TypeInfo& info, const Ty
 
 std::optional<ColumnType> ColumnType::find(const TypeInfo& info, const TypeOptions& options) {
   auto type = find_scalar(info, options);
-  if (!type) return options.includes_unknown ? std::optional(ColumnType(Form::text, Type::bytes)) : std::nullopt;
+  if (!type) return options.includes_unknown ? std::optional(verbatim(info, Type::bytes)) : std::nullopt;
   type->is_array_ = info.is_array;
-  type->is_money_ = info.name == "money";
+  if (info.name == "money") type->money_digits_ = options.money_digits;
   return type;
 }
 
+ColumnType ColumnType::verbatim(const TypeInfo& info, Type type) {
+  return {Form::verbatim, with_source_type(type, info)};
+}
+
 std::optional<Value> ColumnType::parse_scalar(std::string_view text) const {
-  std::string number;
-  if (is_money_) text = number = money_as_number(text);
   switch (form_) {
     case Form::text:
+    case Form::verbatim:
       return scalar_.type() == Type::bytes ? Value::bytes(text) : Value::string(text);
     case Form::boolean:
       return Value::boolean(text.starts_with('t') || text == "1");
     case Form::integer:
       return as_integer(scalar_.type(), whole_number<std::int64_t>(text));
+    case Form::bytes:
+    case Form::base64:
+    case Form::base64_url:
     case Form::hex:
-      return parse_hex(text);
+      return parse_binary(text);
     case Form::bits:
       return parse_bits(text);
-    case Form::floating: {
-      const auto parsed = serde::parse_double(text);
-      if (!parsed) return std::nullopt;
-      return scalar_.type() == Type::float32 ? Value::float32(static_cast<float>(*parsed)) : Value::float64(*parsed);
-    }
+    case Form::point:
+      return parse_point(text);
+    case Form::hstore:
+      return parse_hstore(text, scalar_.type());
+    case Form::floating:
     case Form::decimal:
-    case Form::variable_decimal: {
-      const bool is_text = scalar_.type() == Type::string;
-      if (is_special_number(text)) return is_text ? Value::string(text) : Value();
-      auto parsed = Decimal::parse(text);
-      if (parsed) parsed = parsed->with_scale(scale_.value_or(std::max(parsed->without_trailing_zeros().scale(), 0)));
-      if (!parsed) return std::nullopt;
-      if (form_ == Form::decimal) return is_text ? Value::string(parsed->to_string()) : Value::decimal(*parsed);
-      return Value::structure({Value::int32(parsed->scale()), Value::bytes(parsed->to_bytes())});
-    }
+    case Form::variable_decimal:
+    case Form::number_text:
+      return money_digits_ ? parse_number(money_as_number(text, *money_digits_)) : parse_number(text);
     case Form::date:
     case Form::time:
     case Form::timestamp:
@@ -174,6 +255,30 @@ std::optional<Value> ColumnType::parse_scalar(std::string_view text) const {
   return parse_temporal(text);
 }
 
+std::optional<Value> ColumnType::parse_number(std::string_view text) const {
+  // By way of a double, a float would be rounded twice.
+  if (scalar_.type() == Type::float32) return whole_number<float>(text).transform(Value::float32);
+  if (scalar_.type() == Type::float64) return whole_number<double>(text).transform(Value::float64);
+  const bool is_text = scalar_.type() == Type::string;
+  if (const std::string_view special = special_number(text); !special.empty())
+    return is_text ? std::optional(Value::string(special)) : std::nullopt;
+  if (form_ == Form::number_text) return Value::string(text);
+  auto parsed = Decimal::parse(text);
+  if (parsed) parsed = parsed->with_scale(scale_ ? *scale_ : std::max(parsed->without_trailing_zeros().scale(), 0));
+  if (!parsed) return std::nullopt;
+  if (form_ == Form::decimal) return is_text ? Value::string(parsed->to_string()) : Value::decimal(*parsed);
+  return Value::structure({Value::int32(parsed->scale()), Value::bytes(parsed->to_bytes())});
+}
+
+std::optional<Value> ColumnType::parse_binary(std::string_view text) const {
+  if (!take_separator(text, "\\x") || text.size() % 2 != 0) return std::nullopt;
+  if (form_ == Form::hex) return Value::string(text);
+  const std::string bytes = bytes_of_hex(text);
+  if (form_ == Form::bytes) return Value::bytes(bytes);
+  const std::string encoded = crypto::encode_base64(bytes);
+  return Value::string(form_ == Form::base64 ? encoded : replace_all(replace_all(encoded, "+", "-"), "/", "_"));
+}
+
 std::optional<Value> ColumnType::parse_temporal(std::string_view text) const {
   const Type type = scalar_.type();
   if (text.ends_with("infinity")) {
@@ -183,29 +288,28 @@ std::optional<Value> ColumnType::parse_temporal(std::string_view text) const {
     return as_integer(type, is_past ? infinite_past : infinite_future, unit_);
   }
   if (form_ == Form::date) return as_integer(type, parse_days(text));
-  if (form_ == Form::interval) return as_integer(type, parse_interval(text));
-  const bool has_date = form_ == Form::timestamp || form_ == Form::zoned_timestamp;
-  const auto time = has_date ? parse_timestamp(text) : parse_time(text);
-  if (!time || type != Type::string) return as_integer(type, time, std::max<std::int64_t>(unit_, 1));
-  const int digits = static_cast<int>(unit_);
-  return Value::string(has_date ? format_utc_timestamp(*time, digits) : format_utc_time(*time, digits));
+  if (form_ == Form::time) return as_integer(type, parse_time(text), unit_);
+  if (form_ == Form::interval && type != Type::string) return as_integer(type, parse_interval(text));
+  if (form_ == Form::timestamp) {
+    const auto time = parse_timestamp(text);
+    return time >= infinite_future ? std::nullopt : as_integer(type, time, unit_);
+  }
+  const auto formatted = form_ == Form::interval     ? full_interval_text(text)
+                         : form_ == Form::zoned_time ? utc_time_text(text)
+                                                     : utc_timestamp_text(text, static_cast<int>(unit_));
+  return formatted.transform(Value::string);
 }
 
-// One dimension only. Bounds, as in [0:1]={a,b}, are dropped.
+// Connect's arrays have one dimension, and no bounds as in [0:1]={a,b}.
 std::optional<Value> ColumnType::parse_array(std::string_view text) const {
-  const std::size_t open = text.find('{');
-  if (open == std::string_view::npos || !text.ends_with('}')) return std::nullopt;
-  text = text.substr(open + 1, text.size() - open - 2);
+  if (!text.starts_with('{') || !text.ends_with('}')) return std::nullopt;
+  text = text.substr(1, text.size() - 2);
   std::vector<Value> elements;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '{') return std::nullopt;
-    const bool is_quoted = text[at] == '"';
-    std::string item;
-    for (at += is_quoted ? 1 : 0; at < text.size() && text[at] != (is_quoted ? '"' : ','); ++at)
-      item += text[at] == '\\' && at + 1 < text.size() ? text[++at] : text[at];
-    at += is_quoted ? 1 : 0;
-    auto element = !is_quoted && item == "NULL" ? Value() : parse_scalar(item);
-    if (!element) return std::nullopt;
+  while (!text.empty()) {
+    if (text.starts_with('{')) return std::nullopt;
+    const auto item = take_item(text);
+    auto element = item ? parse_scalar(*item) : Value();
+    if (!element || (!text.empty() && !take_separator(text, ","))) return std::nullopt;
     elements.push_back(std::move(*element));
   }
   return Value::array(std::move(elements));
@@ -213,46 +317,43 @@ std::optional<Value> ColumnType::parse_array(std::string_view text) const {
 
 Value ColumnType::zero() const {
   if (is_array_) return Value::array({});
+  const auto of = [&](std::string_view text) { return parse_scalar(text).value_or(Value()); };
   switch (form_) {
     case Form::text:
-      return parse_scalar("").value_or(Value());
+    case Form::verbatim:
+    case Form::hstore:
+      return of("");
+    case Form::bytes:
+    case Form::base64:
+    case Form::base64_url:
     case Form::hex:
-      return Value::bytes("");
-    case Form::zoned_time:
-      return Value::string(format_utc_time(0, 0));
-    case Form::zoned_timestamp:
-      return Value::string(format_utc_timestamp(0, static_cast<int>(unit_)));
-    case Form::date:
+      return of("\\x");
+    case Form::point:
+      return of("(0,0)");
     case Form::time:
+    case Form::zoned_time:
+      return of("00:00:00");
+    case Form::date:
     case Form::timestamp:
+    case Form::zoned_timestamp:
+      return of("1970-01-01 00:00:00");
     case Form::interval:
-      return Value::integer(scalar_.type(), 0);
+      return of("PT0S");
     case Form::boolean:
     case Form::integer:
     case Form::floating:
     case Form::decimal:
     case Form::variable_decimal:
+    case Form::number_text:
     case Form::bits:
       break;
   }
-  return parse_scalar("0").value_or(Value());
-}
-
-Value ColumnType::unavailable(std::string_view placeholder) const {
-  Value marker;
-  if (scalar_.type() == Type::string) marker = Value::string(placeholder);
-  if (scalar_.type() == Type::bytes) marker = Value::bytes(placeholder);
-  if (!is_array_) return marker;
-  if (!marker.is_null()) return Value::array({marker});
-  if (scalar_.type() != Type::int32 && scalar_.type() != Type::int64) return {};
-  std::vector<Value> codes;
-  for (const char letter : placeholder) codes.push_back(Value::integer(scalar_.type(), letter));
-  return Value::array(std::move(codes));
+  return of("0");
 }
 
 Value ColumnType::default_value(std::string_view expression) const {
-  if (expression.empty() || expression.starts_with("NULL") || is_array_ || is_money_ || scalar_.type() == Type::bytes ||
-      form_ == Form::variable_decimal)
+  if (expression.empty() || expression.starts_with("NULL") || is_array_ || money_digits_ || form_ == Form::verbatim ||
+      scalar_.type() == Type::bytes || serde::is_container(scalar_.type()))
     return {};
   if (expression.starts_with('\'')) {
     const std::string_view literal = expression.substr(1, expression.rfind('\'') - 1);
@@ -263,6 +364,22 @@ Value ColumnType::default_value(std::string_view expression) const {
   // Debezium shows a computed default as the type's zero.
   if (scalar_.name() == "io.debezium.data.Uuid") return Value::string("00000000-0000-0000-0000-000000000000");
   return scalar_.name() == "io.debezium.data.Json" ? Value::string("{}") : zero();
+}
+
+Schema with_source_type(const Schema& schema, const TypeInfo& info) {
+  const std::string prefix = "__debezium.source.column.";
+  if (schema.parameter(prefix + "type")) return schema;
+  std::string name = info.full_name();
+  for (char& letter : name) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+  const Schema named = schema.with_parameter(prefix + "type", name);
+  const auto sized = [&](int length, int scale) {
+    return named.with_parameter(prefix + "length", std::to_string(length))
+        .with_parameter(prefix + "scale", std::to_string(scale));
+  };
+  if (info.modifier < 0) return named;
+  if (info.name == "numeric") return sized(numeric_precision(info.modifier), numeric_scale(info.modifier));
+  if (is_one_of(info.name, {"varchar", "bpchar"})) return sized(info.modifier - 4, 0);
+  return is_one_of(info.name, {"bit", "varbit"}) ? sized(info.modifier, 0) : named;
 }
 
 }  // namespace highwater::connect::postgres_source

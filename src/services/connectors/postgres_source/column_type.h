@@ -17,39 +17,56 @@ struct TypeInfo {
   bool is_array = false;
   bool is_enum = false;
   std::string labels;  // of an enum, separated by commas
+
+  // As in pg_type: _int4 for an array.
+  std::string full_name() const { return is_array ? "_" + name : name; }
 };
 
 struct TypeOptions {
   std::string decimal_mode = "precise";
   std::string time_mode = "adaptive";
+  std::string binary_mode = "bytes";
+  bool has_text_intervals = false;
+  bool has_hstore_maps = false;
+  int money_digits = 2;
   bool includes_unknown = false;
-  std::string placeholder = "__debezium_unavailable_value";
+  std::string placeholder;
 };
 
 class ColumnType {
  public:
   // Nothing for a type that is left out.
   static std::optional<ColumnType> find(const TypeInfo& info, const TypeOptions& options);
+  // PostgreSQL's own text, as a string or bytes. The schema names the type.
+  static ColumnType verbatim(const TypeInfo& info, Type type);
 
   Schema schema() const { return is_array_ ? Schema::array(scalar_.optional()) : scalar_; }
   // Nothing if the schema cannot hold it.
   std::optional<Value> parse(std::string_view text) const { return is_array_ ? parse_array(text) : parse_scalar(text); }
-  // For a required column without a value, as in the old row of a delete.
+  // For a required column that the old row of a delete lacks.
   Value zero() const;
-  // For a TOAST value that an update did not send.
-  Value unavailable(std::string_view placeholder) const;
+  // Whether it holds one string of characters, or of bytes, that may be replaced or cut.
+  bool is_plain_text() const { return form_ == Form::text && !is_array_ && scalar_.name().empty(); }
+  bool is_plain_bytes() const { return form_ == Form::bytes && !is_array_; }
   // From a column's default expression; null if it has none that a schema can show.
   Value default_value(std::string_view expression) const;
 
   enum class Form : std::uint8_t {
     text,
+    verbatim,
     boolean,
     integer,
     floating,
     decimal,
     variable_decimal,
+    number_text,
+    bytes,
+    base64,
+    base64_url,
     hex,
     bits,
+    point,
+    hstore,
     date,
     time,
     timestamp,
@@ -64,16 +81,22 @@ class ColumnType {
   static std::optional<ColumnType> find_scalar(const TypeInfo& info, const TypeOptions& options);
   static std::optional<ColumnType> find_temporal(const TypeInfo& info, const TypeOptions& options);
   static ColumnType find_numeric(std::int32_t modifier, const TypeOptions& options);
+  static ColumnType find_binary(const TypeOptions& options);
   std::optional<Value> parse_scalar(std::string_view text) const;
+  std::optional<Value> parse_number(std::string_view text) const;
+  std::optional<Value> parse_binary(std::string_view text) const;
   std::optional<Value> parse_temporal(std::string_view text) const;
   std::optional<Value> parse_array(std::string_view text) const;
 
   Form form_;
   Schema scalar_;
-  std::int64_t unit_;         // microseconds in a unit of a time; digits of the fraction of a zoned one
-  std::optional<int> scale_;  // of a decimal
+  std::int64_t unit_;                // microseconds in a unit of a time; digits of the fraction of a zoned one
+  std::optional<int> scale_;         // of a decimal
+  std::optional<int> money_digits_;  // of the fraction, if it is money
   bool is_array_ = false;
-  bool is_money_ = false;
 };
+
+// Adds the parameters of Debezium's column.propagate.source.type.
+Schema with_source_type(const Schema& schema, const TypeInfo& info);
 
 }  // namespace highwater::connect::postgres_source

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -57,6 +58,7 @@ void read_change(Cursor& in, Kind kind, Message& message) {
   message.tables.assign(1, in.read<std::uint32_t>());
   char part = in.read<char>();
   message.has_before = part == 'K' || part == 'O';
+  message.is_before_partial = part == 'K';
   if (message.has_before) read_tuple(in, message.before);
   if (kind == Kind::remove) return in.require(message.has_before);
   if (message.has_before) part = in.read<char>();
@@ -121,6 +123,17 @@ char unescaped(char letter) {
 
 std::string format_lsn(Lsn lsn) { return fmt::format("{:X}/{:X}", lsn >> 32, lsn & 0xffff'ffff); }
 
+std::optional<Lsn> parse_lsn(std::string_view text) {
+  const char* end = text.data() + text.size();
+  std::uint32_t high = 0;
+  std::uint32_t low = 0;
+  const auto first = std::from_chars(text.data(), end, high, 16);
+  if (first.ec != std::errc() || first.ptr == end || *first.ptr != '/') return std::nullopt;
+  const auto second = std::from_chars(first.ptr + 1, end, low, 16);
+  if (second.ec != std::errc() || second.ptr != end) return std::nullopt;
+  return static_cast<Lsn>(std::uint64_t{high} << 32 | low);
+}
+
 Result<void> parse_message(std::string_view bytes, Message& message) {
   Cursor in(bytes);
   const char kind = in.read<char>();
@@ -137,11 +150,11 @@ Result<void> parse_message(std::string_view bytes, Message& message) {
   return {};
 }
 
-std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us) {
+std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, bool wants_reply) {
   std::string bytes = "r";
   for (const std::int64_t number : {received, flushed, flushed, now_us - std::int64_t{year_2000_us}})
     for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(number >> shift);
-  return bytes + '\0';
+  return bytes + (wants_reply ? '\1' : '\0');
 }
 
 void parse_copy_row(std::string_view line, std::string& buffer, Tuple& cells) {

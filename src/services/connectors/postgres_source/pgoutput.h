@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,7 @@ namespace highwater::connect::postgres_source {
 
 using Lsn = std::int64_t;
 std::string format_lsn(Lsn lsn);
+std::optional<Lsn> parse_lsn(std::string_view text);
 
 struct Cell {
   enum class Kind : std::uint8_t { null, text, unchanged };  // unchanged: a TOAST value that was not sent
@@ -26,6 +28,8 @@ struct RelationColumn {
   std::uint32_t type = 0;
   std::int32_t modifier = -1;
   bool is_identity = false;
+
+  bool operator==(const RelationColumn&) const = default;
 };
 
 struct Relation {
@@ -48,6 +52,7 @@ struct Message {
   Relation relation;
   std::vector<std::uint32_t> tables;
   bool has_before = false;
+  bool is_before_partial = false;  // it has only the columns of the replica identity
   Tuple before;
   Tuple after;
 };
@@ -55,7 +60,7 @@ struct Message {
 // Reuses the memory of `message`.
 Result<void> parse_message(std::string_view bytes, Message& message);
 // `flushed` tells the server that it may discard what precedes it.
-std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us);
+std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, bool wants_reply);
 // Cells with escapes point into `buffer`.
 void parse_copy_row(std::string_view line, std::string& buffer, Tuple& cells);
 

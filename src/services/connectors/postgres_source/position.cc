@@ -6,21 +6,39 @@ namespace highwater::connect::postgres_source {
 
 std::optional<Position> Position::from_json(const Json& offset) {
   const auto lsn = offset[offset["lsn_commit"].is_number() ? "lsn_commit" : "lsn"].as_int();
-  const bool is_in_snapshot = offset.contains("snapshot") && offset["snapshot"].text() != "false" &&
+  const std::string& snapshot = offset["snapshot"].text();
+  const bool is_in_snapshot = offset.contains("snapshot") && snapshot != "false" && snapshot != "INCREMENTAL" &&
                               offset["snapshot_completed"].text() != "true" &&
                               offset["last_snapshot_record"].text() != "true";
   if (!lsn || *lsn < 0 || is_in_snapshot) return std::nullopt;
-  return Position{*lsn, offset["open_commit"].as_int().value_or(0), offset["open_changes"].as_int().value_or(0),
-                  offset.contains("open_changes")};
+  const auto number = [&](std::string_view name) { return offset[name].as_int().value_or(0); };
+  Position position{*lsn, number("open_commit"), number("open_changes"), offset.contains("open_changes")};
+  // A user who moves the position may leave the other members, which then say nothing about it.
+  if (offset["history_lsn"].as_int() != lsn) return position;
+  position.timeline = {offset["system_id"].text(), number("timeline"), number("timeline_start")};
+  if (offset.contains("last_commit"))
+    position.last = {number("last_commit"), number("last_commit_usec"), static_cast<std::uint32_t>(number("last_xid")),
+                     offset["publication"].text()};
+  return position;
 }
 
 Json Position::to_json() const {
-  return Json::object({{"lsn", lsn},
-                       {"lsn_commit", lsn},
-                       {"lsn_proc", lsn},
-                       {"ts_usec", wall_clock_us()},
-                       {"open_commit", open_commit},
-                       {"open_changes", changes}});
+  Json offset = Json::object({{"lsn", lsn},
+                              {"lsn_commit", lsn},
+                              {"lsn_proc", lsn},
+                              {"ts_usec", wall_clock_us()},
+                              {"open_commit", open_commit},
+                              {"open_changes", changes},
+                              {"history_lsn", lsn},
+                              {"system_id", timeline.system},
+                              {"timeline", timeline.number},
+                              {"timeline_start", timeline.start}});
+  if (!last) return offset;
+  offset.add("last_commit", last->commit);
+  offset.add("last_commit_usec", last->time_us);
+  offset.add("last_xid", last->id);
+  offset.add("publication", last->publication);
+  return offset;
 }
 
 std::int64_t wall_clock_us() {

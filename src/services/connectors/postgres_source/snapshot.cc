@@ -2,51 +2,66 @@
 
 #include <fmt/core.h>
 
-#include "services/connectors/postgres_source/catalog.h"
+#include "foundation/base/try.h"
 #include "services/connectors/postgres_source/position.h"
 
 namespace highwater::connect::postgres_source {
 
 TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const Options& options,
                                      SourceContext& context) {
-  auto connection = postgres::Connection::open(options.connection, context);
-  if (!connection) return std::unexpected(connection.error());
+  HW_ASSIGN(postgres::Connection connection, open_database(options, context));
   // With row_security off, a policy that would hide rows is an error.
-  const auto begun = connection->query(fmt::format(
-      "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET row_security = off; "
-      "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; {} SELECT txid_snapshot_xmax(txid_current_snapshot())",
-      exported.empty() ? "" : "SET TRANSACTION SNAPSHOT " + postgres::quote_text(exported) + ";"));
-  if (!begun) return std::unexpected(begun.error());
-  auto relations = list_tables(*connection, options);
-  if (!relations) return std::unexpected(relations.error());
-  if (relations->empty()) context.log().warn("No table matches the include and exclude lists");
+  HW_ASSIGN(
+      const postgres::Rows begun,
+      connection.query(fmt::format(
+          "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET row_security = off; "
+          "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; {} SELECT txid_snapshot_xmax(txid_current_snapshot())",
+          exported.empty() ? "" : "SET TRANSACTION SNAPSHOT " + postgres::quote_text(exported) + ";")));
+  HW_ASSIGN(std::vector<CapturedTable> tables, list_tables(connection, options));
+  if (tables.empty()) context.log().warn("No table matches the include and exclude lists");
+  std::erase_if(tables, [&](const CapturedTable& table) {
+    const std::string name = full_name(table.relation);
+    return !options.snapshot_tables.empty() && !options.snapshot_tables.matches(name) &&
+           !options.snapshot_tables.matches(options.database + "." + name);
+  });
   // A table that is rewritten later would look empty to this snapshot.
   std::string locks;
-  for (const Relation& relation : *relations)
-    locks += fmt::format("SELECT FROM ONLY {} LIMIT 0;", quoted_name(relation));
-  if (const auto locked = connection->query(locks); !locked) return std::unexpected(locked.error());
+  for (const CapturedTable& table : tables) locks += fmt::format("SELECT FROM {} LIMIT 0;", table.source());
+  HW_TRY(connection.execute(locks));
 
-  Snapshot snapshot(std::move(*connection), options, context);
-  snapshot.relations_ = std::move(*relations);
-  snapshot.origin_ = {.time_us = wall_clock_us(), .transaction = begun->integer(0, 0), .lsn = lsn};
+  Snapshot snapshot(std::move(connection), options, context);
+  snapshot.tables_ = std::move(tables);
+  snapshot.origin_ = {.time_us = wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
   return snapshot;
 }
 
-TaskResult<> Snapshot::start_table(Relation relation) {
-  auto columns = list_columns(connection_, relation);
-  if (!columns) return std::unexpected(columns.error());
-  if (columns->empty()) return {};
-  relation.columns = std::move(*columns);
-  auto table = describe_table(connection_, relation, *options_, context_->log());
-  if (!table) return std::unexpected(table.error());
-  std::string names;
-  for (const RelationColumn& column : relation.columns)
-    names += (names.empty() ? "" : ", ") + postgres::quote_name(column.name);
-  const auto started = connection_.query(fmt::format("COPY {} ({}) TO STDOUT", quoted_name(relation), names));
-  if (!started) return std::unexpected(started.error());
-  context_->log().info("Reading the table {}", table->full_name());
-  table_ = std::move(*table);
+TaskResult<> Snapshot::start_table(const CapturedTable& captured) {
+  HW_ASSIGN(const Attributes attributes, list_attributes(connection_, captured.relation));
+  const Relation relation = captured.published(attributes);
+  if (relation.columns.empty()) return {};
+  HW_ASSIGN(Table table, describe_table(connection_, relation, attributes, *options_, context_->log()));
+  std::string source = captured.source();
+  if (const auto query = options_->snapshot_queries.find(table.full_name());
+      query != options_->snapshot_queries.end()) {
+    HW_ASSIGN(source, override_source(query->second, relation, attributes));
+  }
+  HW_TRY(connection_.execute(fmt::format("COPY (SELECT {} FROM {} WHERE {}) TO STDOUT", select_list(relation, table),
+                                         source, captured.row_filter.empty() ? "true" : captured.row_filter)));
+  context_->log().info("Reading the table {}", table.full_name());
+  table_ = std::move(table);
   return {};
+}
+
+// The columns that the query leaves out are null, as in Debezium. It must have those of the key.
+TaskResult<std::string> Snapshot::override_source(const std::string& query, const Relation& relation,
+                                                  const Attributes& attributes) {
+  HW_ASSIGN(const postgres::Rows given, connection_.query(fmt::format("SELECT * FROM ({}\n) given LIMIT 0", query)));
+  std::string missing;
+  for (const Attribute& attribute : attributes) {
+    const std::string name = postgres::quote_name(attribute.column.name);
+    if (!attribute.key_position && !given.has_column(name)) missing += ", NULL AS " + name;
+  }
+  return fmt::format("(SELECT *{} FROM ({}\n) given) {}", missing, query, postgres::quote_name(relation.name));
 }
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
@@ -64,8 +79,8 @@ TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
       if (data->bytes.empty()) return false;
       bytes += data->bytes.size() + event_overhead_bytes;
       step = hold(data->bytes, records);
-    } else if (next_relation_ < relations_.size()) {
-      step = start_table(relations_[next_relation_++]);
+    } else if (next_table_ < tables_.size()) {
+      step = start_table(tables_[next_table_++]);
     } else if (step = release("last", records); step) {
       return true;
     }
@@ -86,13 +101,13 @@ TaskResult<> Snapshot::hold(std::string_view line, std::vector<Record>& records)
 }
 
 TaskResult<> Snapshot::release(std::string_view phase, std::vector<Record>& records) {
-  const std::optional<Table>& table = previous_table_ ? previous_table_ : table_;
+  std::optional<Table>& table = previous_table_ ? previous_table_ : table_;
   if (held_phase_.empty() || !table) return {};
   parse_copy_row(held_line_, buffer_, cells_);
   origin_.snapshot = phase;
-  const auto appended = table->append_events('r', nullptr, &cells_, origin_, records);
+  const auto appended = table->append_events({.after = &cells_}, origin_, records);
   if (appended) return {};
-  return context_->reject(fmt::format("a row of {}: {}", table->full_name(), appended.error().text));
+  return reject_row(*options_, *context_, fmt::format("a row of {}: {}", table->full_name(), appended.error().text));
 }
 
 }  // namespace highwater::connect::postgres_source

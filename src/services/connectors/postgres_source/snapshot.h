@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/postgres_source/table.h"
+#include "services/connectors/postgres_source/publication.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -23,15 +23,17 @@ class Snapshot {
   Snapshot(postgres::Connection connection, const Options& options, SourceContext& context)
       : connection_(std::move(connection)), options_(&options), context_(&context) {}
 
-  TaskResult<> start_table(Relation relation);
+  TaskResult<> start_table(const CapturedTable& captured);
+  TaskResult<std::string> override_source(const std::string& query, const Relation& relation,
+                                          const Attributes& attributes);
   TaskResult<> hold(std::string_view line, std::vector<Record>& records);
   TaskResult<> release(std::string_view phase, std::vector<Record>& records);
 
   postgres::Connection connection_;
   const Options* options_;
   SourceContext* context_;
-  std::vector<Relation> relations_;
-  std::size_t next_relation_ = 0;
+  std::vector<CapturedTable> tables_;
+  std::size_t next_table_ = 0;
   Origin origin_;
   std::optional<Table> table_;  // being copied
   // An event says whether its row is the last, so each row waits for the next.

@@ -2,72 +2,73 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <tuple>
 
-#include "services/connectors/postgres_source/catalog.h"
+#include "foundation/base/try.h"
 #include "services/connectors/postgres_source/change_stream.h"
+#include "services/connectors/postgres_source/signal_topic.h"
 #include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
+constexpr Milliseconds longest_unread_stream{10'000};
+
 class ChangeSource final : public SourceTask {
  public:
   ChangeSource(Config config, SourceContext& context)
-      : options_(config), context_(context), partition_(Json::object({{"server", options_.prefix}})) {}
+      : options_(config),
+        context_(context),
+        partition_(Json::object({{"server", options_.prefix}})),
+        incremental_(context.offset(partition_), options_, context) {}
 
   TaskResult<> start() {
-    const auto stored = Position::from_json(context_.offset(partition_));
-    if (options_.snapshot_mode == "initial_only") return stored ? TaskResult<>() : begin_snapshot("");
-    auto connection = postgres::Connection::open(options_.connection, context_);
-    if (!connection) return std::unexpected(connection.error());
-    const auto level = connection->query("SHOW wal_level");
-    if (!level) return std::unexpected(level.error());
-    if (level->text(0, 0) != "logical") return fatal("PostgreSQL needs wal_level=logical for change data capture");
-    if (auto prepared = prepare_publication(*connection, options_, context_.log()); !prepared) return prepared;
-    const auto found = find_slot(*connection, options_);
-    if (!found) return std::unexpected(found.error());
-    const std::optional<Slot>& slot = *found;
-
-    if (slot && slot->is_lost) {
-      return fatal(fmt::format(
-          "the replication slot {} was invalidated and changes are lost; drop it and reset the connector's offsets",
-          options_.slot));
+    const Json offset = context_.offset(partition_);
+    auto stored = Position::from_json(offset);
+    if (!options_.streams()) return stored ? TaskResult<>() : begin_snapshot("");
+    if (!options_.signal_topic.empty()) {
+      HW_ASSIGN(signal_topic_, SignalTopic::open(offset, options_, context_));
     }
-    const bool may_repeat = options_.snapshot_mode == "when_needed";
-    const bool is_foreign = stored && slot && stored->lsn > slot->log_end;
-    if (is_foreign && !may_repeat) {
-      return fatal(
-          fmt::format("the connector's offset {} is beyond the end of this server's log, {}, so it is of another "
-                      "server; reset the connector's offsets, or set snapshot.mode=when_needed",
-                      format_lsn(stored->lsn), format_lsn(slot->log_end)));
+    HW_ASSIGN(postgres::Connection connection, open_database(options_, context_));
+    HW_ASSIGN(const postgres::Rows level, connection.query("SHOW wal_level"));
+    if (level.text(0, 0) != "logical") return fatal("PostgreSQL needs wal_level=logical for change data capture");
+    HW_ASSIGN(Replication replication, open_replication(options_, context_));
+    if (stored) {
+      // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
+      stored->is_own = stored->is_own || may_repeat_snapshot();
+      if (const std::string gap = find_gap(*stored, replication.server, options_.slot); !gap.empty()) {
+        HW_TRY(allow_new_snapshot(gap));
+        stored.reset();
+      }
     }
-    // Debezium confirms positions beyond its offset, but so does the slot that an interrupted snapshot has created.
-    const bool has_gap = stored && (!slot || is_foreign ||
-                                    (stored->is_own || may_repeat ? slot->confirmed : slot->restart) > stored->lsn);
-    if (has_gap && !may_repeat) {
-      return fatal(
-          fmt::format("the replication slot {} no longer has the changes after {}; reset the connector's offsets, "
-                      "or set snapshot.mode=when_needed",
-                      options_.slot, format_lsn(stored->lsn)));
+    HW_TRY(prepare_publication(connection, options_, context_.log()));
+    std::string exported;
+    if (!replication.server.slot) {
+      HW_ASSIGN(exported, create_slot(replication, options_, context_.log()));
     }
-    if (!slot) return create_slot(*connection);
-    position_ = stored && !has_gap ? *stored : Position{.lsn = slot->confirmed};
-    const bool needs_snapshot = !stored || has_gap || options_.snapshot_mode == "always";
-    return needs_snapshot && options_.snapshot_mode != "no_data" ? begin_snapshot("") : begin_stream();
+    slot_start_ = {.lsn = replication.server.slot->confirmed, .timeline = replication.server.timeline};
+    slot_start_.last = {.commit = slot_start_.lsn, .publication = options_.publication};
+    position_ = stored.value_or(slot_start_);
+    const bool needs_snapshot = (!stored || options_.snapshot_mode == "always") && options_.snapshot_mode != "no_data";
+    return needs_snapshot ? begin_snapshot(exported) : begin_stream(std::move(replication));
   }
 
   TaskResult<> poll(SourceBatch& batch) override {
     if (snapshot_) return poll_snapshot(batch);
-    if (options_.snapshot_mode == "initial_only") {
+    if (!options_.streams()) {
       batch.idle_time = Milliseconds::max();
       return {};
     }
-    if (!stream_) return begin_stream();
-    const auto position = stream_->read(batch);
-    if (!position) return std::unexpected(position.error());
-    if (*position) batch.offsets.push_back({partition_, (*position)->to_json()});
-    return {};
+    if (!stream_) HW_TRY(reopen_stream());
+    const TaskResult<> polled = poll_stream(batch);
+    polled_at_ = Clock::now();
+    if (polled || !stream_->has_diverged()) return polled;
+    HW_TRY(allow_new_snapshot(polled.error().text));
+    stream_.reset();
+    incremental_.forget_transactions();
+    position_ = slot_start_;
+    return begin_snapshot("");
   }
 
   TaskResult<> committed(std::span<const SourceOffset> offsets) override {
@@ -75,66 +76,124 @@ class ChangeSource final : public SourceTask {
     return stream_ && position ? stream_->confirm(position->lsn) : TaskResult<>();
   }
 
-  // The next poll() notices a lost connection.
+  // A server does not shut down until its streams have confirmed all that it sent, or have ended.
   void keep_alive() override {
-    if (stream_) std::ignore = stream_->send_status();
+    if (!stream_) return;
+    // The next poll() notices a lost connection.
+    std::ignore = stream_->send_status();
+    if (Clock::now() - polled_at_ < std::min(longest_unread_stream, options_.connection_options.silence_limit / 2))
+      return;
+    context_.log().info("Closing the replication stream until the task continues");
+    position_ = stream_->position();
+    stream_.reset();
   }
 
  private:
-  TaskResult<> create_slot(postgres::Connection& catalog) {
-    // The exported snapshot lasts while this connection is idle.
-    auto connection = open_replication(options_, context_);
-    if (!connection) return std::unexpected(connection.error());
-    const auto created = connection->query(fmt::format("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput EXPORT_SNAPSHOT",
-                                                       postgres::quote_name(options_.slot)));
-    if (!created)
-      return created.error().text.ends_with("42710)") ? retriable(created.error().text)
-                                                      : std::unexpected(created.error());
-    const auto slot = find_slot(catalog, options_);
-    if (!slot) return std::unexpected(slot.error());
-    position_ = {.lsn = slot->value_or(Slot()).confirmed};
-    return options_.snapshot_mode == "no_data" ? TaskResult<>() : begin_snapshot(created->text(0, 2));
-  }
+  bool may_repeat_snapshot() const { return options_.snapshot_mode == "when_needed"; }
 
-  TaskResult<> begin_snapshot(const std::string& exported) {
-    auto snapshot = Snapshot::begin(exported, position_.lsn, options_, context_);
-    if (!snapshot) return std::unexpected(snapshot.error());
-    snapshot_ = std::move(*snapshot);
+  TaskResult<> allow_new_snapshot(const std::string& gap) const {
+    if (!may_repeat_snapshot()) return fatal(gap + "; reset the connector's offsets, or set snapshot.mode=when_needed");
+    context_.log().warn("Taking a new snapshot, because {}", gap);
     return {};
   }
 
-  TaskResult<> begin_stream() {
-    auto stream = ChangeStream::start(position_, options_, context_);
-    if (!stream) return std::unexpected(stream.error());
-    stream_ = std::move(*stream);
+  TaskResult<> begin_snapshot(const std::string& exported) {
+    HW_ASSIGN(snapshot_, Snapshot::begin(exported, position_.lsn, options_, context_));
     return {};
   }
 
   TaskResult<> poll_snapshot(SourceBatch& batch) {
-    const auto is_complete = snapshot_->read(batch.records);
-    if (!is_complete) return std::unexpected(is_complete.error());
-    if (!*is_complete) return {};
+    HW_ASSIGN(const bool is_complete, snapshot_->read(batch.records));
+    if (!is_complete) return {};
     snapshot_.reset();
-    batch.offsets.push_back({partition_, position_.to_json()});
+    add_offset(batch, position_);
     batch.ends_transaction = true;
     context_.request_commit();
     context_.log().info("The snapshot is complete");
     return {};
   }
 
+  TaskResult<> begin_stream(Replication replication) {
+    HW_ASSIGN(stream_, ChangeStream::start(std::move(replication), position_, incremental_, options_, context_));
+    polled_at_ = Clock::now();
+    return {};
+  }
+
+  // The address may lead to another server by now. The next task decides what follows from a gap.
+  TaskResult<> reopen_stream() {
+    HW_ASSIGN(Replication replication, open_replication(options_, context_));
+    if (std::string gap = find_gap(position_, replication.server, options_.slot); !gap.empty())
+      return retriable(std::move(gap));
+    slot_start_.lsn = slot_start_.last->commit = replication.server.slot->confirmed;
+    slot_start_.timeline = replication.server.timeline;
+    return begin_stream(std::move(replication));
+  }
+
+  TaskResult<> poll_stream(SourceBatch& batch) {
+    HW_ASSIGN(const bool has_moved, stream_->read(batch));
+    Clock::time_point due = stream_->due();
+    if (batch.ends_transaction) {
+      HW_TRY(read_signals());
+      HW_TRY(incremental_.advance(stream_->position().lsn, batch.records));
+      HW_TRY(beat(batch.records));
+      due = std::min({due, incremental_.due(), options_.heartbeat_topic.empty() ? due : heartbeat_due_});
+      if (signal_topic_ && signal_topic_->has_more()) due = {};
+    }
+    // Within a transaction, an offset would open a Kafka transaction that nothing ends.
+    const bool has_new_state = batch.ends_transaction && incremental_.take_changed();
+    if (has_moved || has_new_state || !batch.records.empty()) add_offset(batch, stream_->position());
+    if (batch.idle_socket >= 0)
+      batch.idle_time = std::max(Milliseconds(0), std::chrono::ceil<Milliseconds>(due - Clock::now()));
+    return {};
+  }
+
+  TaskResult<> read_signals() {
+    if (!signal_topic_) return {};
+    HW_ASSIGN(const std::vector<Signal> signals, signal_topic_->read());
+    for (const Signal& signal : signals) HW_TRY(incremental_.on_signal(signal));
+    return {};
+  }
+
+  TaskResult<> beat(std::vector<Record>& records) {
+    if (options_.heartbeat_topic.empty() || Clock::now() < heartbeat_due_) return {};
+    if (!options_.heartbeat_query.empty()) {
+      if (!heartbeat_connection_ || heartbeat_connection_->is_closed()) {
+        HW_ASSIGN(heartbeat_connection_, open_database(options_, context_));
+      }
+      if (auto done = heartbeat_connection_->execute(options_.heartbeat_query); !done)
+        return std::unexpected(TaskError{done.error().kind, "heartbeat.action.query failed: " + done.error().text});
+    }
+    records.push_back(heartbeat_record(options_, wall_clock_us() / 1000));
+    heartbeat_due_ = Clock::now() + options_.heartbeat_interval;
+    return {};
+  }
+
+  void add_offset(SourceBatch& batch, const Position& position) const {
+    Json offset = position.to_json();
+    incremental_.add_to(offset);
+    if (signal_topic_) signal_topic_->add_to(offset);
+    batch.offsets.push_back({partition_, std::move(offset)});
+  }
+
   Options options_;
   SourceContext& context_;
   Json partition_;
-  Position position_;  // where the stream starts
-  std::optional<Snapshot> snapshot_;
+  Position position_;    // where the next stream starts
+  Position slot_start_;  // where it would after a new snapshot
+  IncrementalSnapshot incremental_;
+  std::optional<SignalTopic> signal_topic_;
+  std::optional<Snapshot> snapshot_;  // at most one of these two exists
   std::optional<ChangeStream> stream_;
+  Clock::time_point polled_at_;
+  std::optional<postgres::Connection> heartbeat_connection_;
+  Clock::time_point heartbeat_due_;
 };
 
 }  // namespace
 
 TaskResult<std::unique_ptr<SourceTask>> start_source(const Config& config, SourceContext& context) {
   auto source = std::make_unique<ChangeSource>(config, context);
-  if (auto started = source->start(); !started) return std::unexpected(started.error());
+  HW_TRY(source->start());
   return source;
 }
 

@@ -114,4 +114,32 @@ std::string format_utc_timestamp(std::int64_t time_us, int digits) {
   return datetime::format_iso_date(datetime::floor_div(time_us, us_per_day)) + "T" + format_utc_time(time_us, digits);
 }
 
+std::optional<std::string> utc_time_text(std::string_view text) {
+  const auto time = parse_time(text);
+  if (!time) return std::nullopt;
+  return *time == us_per_day && text.starts_with("24") ? "24:00:00Z" : format_utc_time(*time, 0);
+}
+
+std::optional<std::string> utc_timestamp_text(std::string_view text, int digits) {
+  const auto days = parse_days(text);
+  const auto time = parse_time(text.substr(text.find(' ') + 1));
+  if (!days || !time) return std::nullopt;
+  return datetime::format_iso_date(*days + datetime::floor_div(*time, us_per_day)) + "T" +
+         format_utc_time(*time, digits);
+}
+
+std::optional<std::string> full_interval_text(std::string_view text) {
+  if (!text.starts_with('P')) return std::nullopt;
+  text.remove_prefix(1);
+  std::string full = "P";
+  for (const char unit : std::string_view("YMDTHMS")) {
+    const std::size_t end = text.find_first_not_of("-.0123456789");
+    const bool is_given = end != std::string_view::npos && text[end] == unit;
+    if (unit != 'T') full += is_given ? text.substr(0, end) : "0";
+    full += unit;
+    if (is_given) text.remove_prefix(end + 1);
+  }
+  return text.empty() ? std::optional(full) : std::nullopt;
+}
+
 }  // namespace highwater::connect::postgres_source

@@ -22,4 +22,9 @@ std::optional<std::int64_t> parse_interval(std::string_view text);
 std::string format_utc_time(std::int64_t time_us, int digits);
 std::string format_utc_timestamp(std::int64_t time_us, int digits);
 
+// From PostgreSQL's text to Debezium's, over the whole range of the type.
+std::optional<std::string> utc_time_text(std::string_view text);
+std::optional<std::string> utc_timestamp_text(std::string_view text, int digits);
+std::optional<std::string> full_interval_text(std::string_view text);  // P1Y0M3DT4H0M6.78S
+
 }  // namespace highwater::connect::postgres_source

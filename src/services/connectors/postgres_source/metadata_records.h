@@ -1,0 +1,36 @@
+// Debezium's records beside the events: heartbeats, and the bounds of transactions.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "services/connectors/postgres_source/table.h"
+
+namespace highwater::connect::postgres_source {
+
+Record heartbeat_record(const Options& options, std::int64_t now_ms);
+
+// For provide.transaction.metadata. A transaction without events has no bounds.
+class TransactionRecords {
+ public:
+  explicit TransactionRecords(std::string topic);
+
+  // Numbers the events of one change, which start at `first`. BEGIN goes before the first of a transaction.
+  void add(const std::string& table, const Origin& origin, std::vector<Record>& records, std::size_t first);
+  // `lsn` is the end of the commit.
+  void end(const Origin& origin, Lsn lsn, std::vector<Record>& records);
+
+ private:
+  Record bound(const char* status, const Origin& origin, Lsn lsn) const;
+
+  std::string topic_;
+  Schema key_schema_;
+  Schema value_schema_;
+  std::int64_t events_ = 0;                       // of the open transaction
+  std::map<std::string, std::int64_t> by_table_;  // they add up to events_
+};
+
+}  // namespace highwater::connect::postgres_source

@@ -1,0 +1,34 @@
+// The publication, and the tables, columns and rows that a snapshot must read to agree with its stream.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/connectors/postgres_source/catalog.h"
+
+namespace highwater::connect::postgres_source {
+
+struct CapturedTable {
+  Relation relation;            // without columns
+  bool is_partitioned = false;  // so its events include those of its partitions
+  Json published_columns;       // an array of names; null for all
+  std::string row_filter;       // the publication's
+
+  // For a FROM clause.
+  std::string source() const { return (is_partitioned ? "" : "ONLY ") + quoted_name(relation); }
+  // With the columns that pgoutput sends.
+  Relation published(const Attributes& attributes) const;
+};
+
+// Ordered by name.
+TaskResult<std::vector<CapturedTable>> list_tables(postgres::Connection& connection, const Options& options);
+
+// Creates or adjusts the publication and the replica identities. Warns about tables whose changes are not published,
+// and fails if they are published under a name that is not captured.
+TaskResult<> prepare_publication(postgres::Connection& connection, const Options& options, const Logger& log);
+
+// An item for each cell of a tuple, with NULL for those that the table does not use.
+std::string select_list(const Relation& relation, const Table& table);
+
+}  // namespace highwater::connect::postgres_source

@@ -1,0 +1,21 @@
+// A replication connection before it streams: the server's history, and the slot.
+#pragma once
+
+#include <string>
+
+#include "services/connectors/postgres_source/history.h"
+#include "services/connectors/postgres_source/options.h"
+
+namespace highwater::connect::postgres_source {
+
+struct Replication {
+  postgres::Connection connection;
+  Server server;  // as this connection saw it
+};
+
+// A slot in use is a retriable error.
+TaskResult<Replication> open_replication(const Options& options, const TaskContext& context);
+// Returns the name of the slot's snapshot, which lasts while the connection is idle.
+TaskResult<std::string> create_slot(Replication& replication, const Options& options, const Logger& log);
+
+}  // namespace highwater::connect::postgres_source

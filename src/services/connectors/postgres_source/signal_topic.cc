@@ -1,0 +1,69 @@
+#include "services/connectors/postgres_source/signal_topic.h"
+
+#include <fmt/core.h>
+
+#include "foundation/base/try.h"
+
+namespace highwater::connect::postgres_source {
+namespace {
+
+std::unexpected<TaskError> signal_error(const kafka::Error& error) {
+  std::string text = "Reading signal.kafka.topic failed: " + error.text;
+  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
+}
+
+}  // namespace
+
+TaskResult<SignalTopic> SignalTopic::open(const Json& offset, const Options& options, SourceContext& context) {
+  HW_ASSIGN(kafka::Consumer consumer, context.open_consumer());
+  SignalTopic topic(std::move(consumer), options);
+  const Json stored = Json::parse(offset["signal_positions"].text()).value_or(Json());
+  for (const Json& item : stored.items())
+    topic.positions_[static_cast<std::int32_t>(item.at(0).as_int().value_or(0))] = {item.at(1).text(),
+                                                                                    item.at(2).as_int().value_or(0)};
+  HW_TRY(topic.assign(1));
+  return topic;
+}
+
+TaskResult<> SignalTopic::assign(std::int32_t partition_count) {
+  kafka::Partitions partitions;
+  for (std::int32_t index = 0; index < partition_count; ++index) partitions.insert({options_->signal_topic, index});
+  if (const auto assigned = consumer_.assign(partitions); !assigned) return signal_error(assigned.error());
+  for (const auto& [index, position] : positions_) {
+    if (index >= partition_count) continue;
+    if (const auto sought = consumer_.seek_to({options_->signal_topic, index}, position); !sought)
+      return signal_error(sought.error());
+  }
+  return {};
+}
+
+TaskResult<std::vector<Signal>> SignalTopic::read() {
+  const std::string& topic = options_->signal_topic;
+  if (!knows_partitions_ && !consumer_.topic_id({topic, 0}).empty()) {
+    const auto count = consumer_.partition_count(topic);
+    if (!count) return signal_error(count.error());
+    if (*count > 1) HW_TRY(assign(*count));
+    knows_partitions_ = true;
+  }
+  const auto records = consumer_.poll(Milliseconds(0));
+  if (!records) return signal_error(records.error());
+  std::vector<Signal> signals;
+  for (const kafka::Received& record : *records) {
+    positions_[record.partition] = {consumer_.topic_id({topic, record.partition}), record.offset + 1};
+    if (record.key != options_->prefix || !record.value) continue;
+    const Json value = Json::parse(*record.value).value_or(Json());
+    signals.push_back(
+        {fmt::format("{}-{}@{}", topic, record.partition, record.offset), value["type"].text(), value["data"]});
+  }
+  has_more_ = !records->empty();
+  return signals;
+}
+
+void SignalTopic::add_to(Json& offset) const {
+  Json stored = Json::array();
+  for (const auto& [index, position] : positions_)
+    stored.push(Json::array({index, position.topic_id, position.offset}));
+  offset.add("signal_positions", stored.dump());
+}
+
+}  // namespace highwater::connect::postgres_source

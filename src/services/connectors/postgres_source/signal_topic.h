@@ -1,0 +1,36 @@
+// The signals of one connector in a topic: the key is its topic.prefix, the value {"type": ..., "data": ...}.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "services/connectors/postgres_source/options.h"
+#include "services/connectors/postgres_source/signals.h"
+
+namespace highwater::connect::postgres_source {
+
+class SignalTopic {
+ public:
+  // Without a position in the offset, it reads the topic from its start.
+  static TaskResult<SignalTopic> open(const Json& offset, const Options& options, SourceContext& context);
+
+  // Does not wait for records.
+  TaskResult<std::vector<Signal>> read();
+  // Whether read() is due again. Only otherwise do new records wake the task.
+  bool has_more() const { return has_more_; }
+  void add_to(Json& offset) const;
+
+ private:
+  SignalTopic(kafka::Consumer consumer, const Options& options) : consumer_(std::move(consumer)), options_(&options) {}
+
+  TaskResult<> assign(std::int32_t partition_count);
+
+  kafka::Consumer consumer_;
+  const Options* options_;
+  std::map<std::int32_t, kafka::Position> positions_;  // by partition, after the records that were read
+  bool has_more_ = false;
+  bool knows_partitions_ = false;  // until then the topic may not exist, and partition 0 is assigned
+};
+
+}  // namespace highwater::connect::postgres_source

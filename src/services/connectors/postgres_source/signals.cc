@@ -1,0 +1,120 @@
+#include "services/connectors/postgres_source/signals.h"
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "http/message.h"
+#include "services/connectors/postgres_source/options.h"
+
+namespace highwater::connect::postgres_source {
+namespace {
+
+using Requests = std::deque<SnapshotRequest>;
+
+Json to_array(const std::vector<std::string>& texts) {
+  Json array = Json::array();
+  for (const std::string& text : texts) array.push(text);
+  return array;
+}
+
+std::vector<std::string> from_array(const Json& array) {
+  std::vector<std::string> texts;
+  for (const Json& item : array.items()) texts.push_back(item.text());
+  return texts;
+}
+
+Requests debezium_requests(const std::string& text) {
+  const std::string key = "incremental_snapshot_collections_";
+  Requests requests;
+  if (const auto list = Json::parse(text)) {
+    for (const Json& item : list->items())
+      requests.push_back(
+          {item[key + "id"].text(), item[key + "additional_condition"].text(), item[key + "surrogate_key"].text()});
+  } else {
+    for (const std::string_view table : http::split_list(text)) requests.push_back({std::string(table)});
+  }
+  return requests;
+}
+
+// A name, whose parts may be quoted, or a pattern.
+bool names_table(const Json& given, const std::string& table) {
+  if (replace_all(given.text(), "\"", "") == table) return true;
+  Patterns pattern;
+  return pattern.add(given.text()) && pattern.matches(table);
+}
+
+Result<Requests> read_requests(const Json& data, std::span<const std::string> tables) {
+  Requests requests;
+  for (const Json& given : data["data-collections"].items()) {
+    for (const std::string& table : tables) {
+      if (!names_table(given, table)) continue;
+      SnapshotRequest request{table, data["additional-condition"].text(), data["surrogate-key"].text()};
+      for (const Json& condition : data["additional-conditions"].items())
+        if (names_table(condition["data-collection"], table)) request.condition = condition["filter"].text();
+      if (std::ranges::count(requests, request) == 0) requests.push_back(std::move(request));
+    }
+  }
+  if (requests.empty()) return failure("its data-collections name no captured table, as in [\"SCHEMA.TABLE\"]");
+  return requests;
+}
+
+}  // namespace
+
+SnapshotQueue SnapshotQueue::from_offset(const Json& offset) {
+  const auto stored = Json::parse(offset["snapshot_queue"].text());
+  if (!stored) return {.requests = debezium_requests(offset["incremental_snapshot_collections"].text())};
+  const Json& state = *stored;
+  SnapshotQueue queue{.progress = {from_array(state["columns"]), from_array(state["last"]), from_array(state["end"])},
+                      .is_paused = state["paused"].as_bool().value_or(false)};
+  for (const Json& item : state["tables"].items())
+    queue.requests.push_back({item.at(0).text(), item.at(1).text(), item.at(2).text()});
+  return queue;
+}
+
+void SnapshotQueue::add_to(Json& offset) const {
+  if (requests.empty()) return;
+  Json state = Json::object({{"paused", is_paused},
+                             {"columns", to_array(progress.columns)},
+                             {"last", to_array(progress.last)},
+                             {"end", to_array(progress.end)}});
+  Json& tables = state.add("tables", Json::array());
+  for (const SnapshotRequest& request : requests)
+    tables.push(Json::array({request.table, request.condition, request.surrogate_key}));
+  offset.add("snapshot_queue", state.dump());  // an offset has only scalars
+}
+
+Result<void> SnapshotQueue::apply(const Signal& signal, std::span<const std::string> tables) {
+  if (signal.type == "execute-snapshot") {
+    HW_ASSIGN(Requests added, read_requests(signal.data, tables));
+    // The first request may have passed rows that this signal wants again.
+    std::erase_if(added, [&](const SnapshotRequest& request) {
+      return !requests.empty() && std::find(requests.begin() + 1, requests.end(), request) != requests.end();
+    });
+    std::size_t bytes = 0;
+    for (const Requests* list : {&requests, &added})
+      for (const auto& [table, condition, key] : *list) bytes += table.size() + condition.size() + key.size() + 16;
+    if (bytes > max_bytes) return failure("too many tables are waiting for a snapshot");
+    requests.insert(requests.end(), added.begin(), added.end());
+  } else if (signal.type == "stop-snapshot") {
+    const auto names = signal.data["data-collections"].items();
+    const auto stops = [&](const SnapshotRequest& request) {
+      return names.empty() ||
+             std::ranges::any_of(names, [&](const Json& name) { return names_table(name, request.table); });
+    };
+    if (!requests.empty() && stops(requests.front())) progress = {};
+    std::erase_if(requests, stops);
+  } else if (signal.type == "pause-snapshot" || signal.type == "resume-snapshot") {
+    is_paused = signal.type == "pause-snapshot";
+  } else {
+    return failure("its type is unknown");
+  }
+  is_paused = is_paused && !requests.empty();
+  return {};
+}
+
+void SnapshotQueue::finish_first() {
+  requests.pop_front();
+  progress = {};
+}
+
+}  // namespace highwater::connect::postgres_source

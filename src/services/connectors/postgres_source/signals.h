@@ -1,0 +1,52 @@
+// Debezium's signals, and the queue of incremental snapshots that they control. Pure.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "foundation/json/json.h"
+
+namespace highwater::connect::postgres_source {
+
+struct Signal {
+  std::string id;  // for the log
+  std::string type;
+  Json data;
+};
+
+struct SnapshotRequest {
+  std::string table;          // SCHEMA.TABLE
+  std::string condition;      // in SQL; empty for all rows
+  std::string surrogate_key;  // the column that orders the rows instead of the table's key
+
+  bool operator==(const SnapshotRequest&) const = default;
+};
+
+// How far the first request is delivered. The values are PostgreSQL's text for each of the columns.
+struct SnapshotProgress {
+  std::vector<std::string> columns;
+  std::vector<std::string> last;  // empty before the first chunk
+  std::vector<std::string> end;   // of the last row when the table was started; the stream has later ones
+};
+
+struct SnapshotQueue {
+  static constexpr std::size_t max_bytes = 256 << 10;  // of the requests, so that an offset fits into a record
+
+  // Also from Debezium's offset, whose tables start again.
+  static SnapshotQueue from_offset(const Json& offset);
+  void add_to(Json& offset) const;
+
+  // For execute-snapshot, stop-snapshot, pause-snapshot and resume-snapshot. `tables` are the captured ones. An error
+  // changes nothing.
+  Result<void> apply(const Signal& signal, std::span<const std::string> tables);
+  void finish_first();
+
+  std::deque<SnapshotRequest> requests;
+  SnapshotProgress progress;
+  bool is_paused = false;
+};
+
+}  // namespace highwater::connect::postgres_source

@@ -1,0 +1,88 @@
+#include "services/connectors/postgres_source/stream_tables.h"
+
+#include <fmt/core.h>
+
+#include "foundation/base/try.h"
+#include "services/connectors/postgres_source/visibility.h"
+
+namespace highwater::connect::postgres_source {
+namespace {
+
+constexpr int max_visibility_waits = 100;  // of 10 ms
+
+// A condition for the row's new replica identity; empty if that has not changed.
+std::string new_identity(const Relation& relation, const Tuple& before, const Tuple& after) {
+  std::string condition;
+  bool has_changed = false;
+  for (std::size_t cell = 0; cell < after.size(); ++cell) {
+    if (!relation.columns[cell].is_identity) continue;
+    const std::string_view text = after[cell].kind == Cell::Kind::unchanged ? before[cell].text : after[cell].text;
+    has_changed = has_changed || text != before[cell].text;
+    condition += fmt::format("{}{} = {}", condition.empty() ? "" : " AND ",
+                             postgres::quote_name(relation.columns[cell].name), postgres::quote_text(text));
+  }
+  return has_changed ? condition : "";
+}
+
+}  // namespace
+
+TaskResult<> StreamTables::connect() {
+  if (connection_ && !connection_->is_closed()) return {};
+  HW_ASSIGN(connection_, open_database(*options_, *context_));
+  return {};
+}
+
+TaskResult<> StreamTables::describe(const Relation& relation) {
+  StreamTable& table = tables_[relation.id] = {relation, {}, options_->is_signal_table(relation.schema, relation.name)};
+  if (!options_->captures(relation.schema, relation.name)) return {};
+  HW_TRY(connect());
+  HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, relation));
+  HW_ASSIGN(table.events, describe_table(*connection_, relation, attributes, *options_, context_->log()));
+  return {};
+}
+
+StreamTable* StreamTables::find(std::uint32_t id) {
+  const auto found = tables_.find(id);
+  return found == tables_.end() ? nullptr : &found->second;
+}
+
+TaskResult<> StreamTables::fill_moved_row(const StreamTable& table, std::uint32_t transaction, const Tuple& before,
+                                          Tuple& after) {
+  const Relation& relation = table.relation;
+  if (before.size() != relation.columns.size() || after.size() != before.size()) return {};
+  std::vector<std::size_t> missing;
+  std::string names;
+  for (std::size_t cell = 0; cell < after.size(); ++cell) {
+    if (after[cell].kind != Cell::Kind::unchanged || before[cell].kind == Cell::Kind::text || !table.events->uses(cell))
+      continue;
+    missing.push_back(cell);
+    names += ", " + postgres::quote_name(relation.columns[cell].name);
+  }
+  const std::string condition = missing.empty() ? "" : new_identity(relation, before, after);
+  if (condition.empty()) return {};
+  HW_TRY(connect());
+  // A table that inherits from this one may have the same key, but a partition's rows count.
+  const std::string query = fmt::format(
+      "SELECT {0}, found.* FROM (SELECT) one LEFT JOIN (SELECT true{1} FROM {2} WHERE {3} "
+      "AND (tableoid = {4} OR pg_partition_root(tableoid) IS NOT NULL)) found ON true",
+      Visibility::expression, names, quoted_name(relation), condition, relation.id);
+  auto rows = connection_->query(query);
+  for (int waits = 0; rows && Visibility(rows->text(0, 0)).misses_streamed(transaction); ++waits) {
+    if (waits == max_visibility_waits) return retriable("a streamed transaction is not visible to queries yet");
+    rows = connection_->query("SELECT pg_sleep(0.01);" + query);
+  }
+  if (!rows && rows.error().is_retriable()) return std::unexpected(rows.error());
+  if (!rows)
+    context_->log().warn("Cannot read the large values of a row of {} with a new key: {}", full_name(relation),
+                         rows.error().text);
+  if (!rows || !rows->flag(0, 1)) return {};
+  filled_.resize(missing.size());
+  for (std::size_t i = 0; i < missing.size(); ++i) {
+    const int column = static_cast<int>(i) + 2;
+    filled_[i] = rows->text(0, column);
+    after[missing[i]] = {rows->is_null(0, column) ? Cell::Kind::null : Cell::Kind::text, filled_[i]};
+  }
+  return {};
+}
+
+}  // namespace highwater::connect::postgres_source

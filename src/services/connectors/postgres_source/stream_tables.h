@@ -1,0 +1,42 @@
+// The tables that a stream has described, and the queries that complete their changes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/connectors/postgres_source/catalog.h"
+
+namespace highwater::connect::postgres_source {
+
+struct StreamTable {
+  Relation relation;
+  std::optional<Table> events;  // nothing if it is not captured
+  bool has_signals = false;
+};
+
+class StreamTables {
+ public:
+  StreamTables(const Options& options, SourceContext& context) : options_(&options), context_(&context) {}
+
+  TaskResult<> describe(const Relation& relation);
+  // Null if it was not described.
+  StreamTable* find(std::uint32_t id);
+  // A row that gets another key is new to consumers, so they cannot keep its unchanged TOAST values. This reads those
+  // that the key has now, and points the cells at them until the next call. They stay unchanged if the row is gone or
+  // cannot be read.
+  TaskResult<> fill_moved_row(const StreamTable& table, std::uint32_t transaction, const Tuple& before, Tuple& after);
+
+ private:
+  TaskResult<> connect();
+
+  const Options* options_;
+  SourceContext* context_;
+  std::optional<postgres::Connection> connection_;
+  std::map<std::uint32_t, StreamTable> tables_;
+  std::vector<std::string> filled_;
+};
+
+}  // namespace highwater::connect::postgres_source
