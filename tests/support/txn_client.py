@@ -7,13 +7,13 @@ from typing import Any
 import group_client
 from group_client import Speaker
 from kafka_wire import crc32c, record_batch
+from keyed_records import TRANSACTIONAL, records_in
 from waiting import PATIENCE, until
 
 PRODUCE, FETCH, FIND_COORDINATOR, INIT_PRODUCER = 0, 1, 10, 22
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 NONE, NOT_LEADER, CONCURRENT = 0, 6, 51
 AGAIN = {3, 5, NOT_LEADER, 14, 15, 16, 19, CONCURRENT}  # what clients answer with another try
-TRANSACTIONAL = 0x10  # among the attributes of a batch
 Value = dict[str, Any]
 
 
@@ -122,23 +122,11 @@ def read(speaker: Speaker, topic: str, partition: int = 0, committed: bool = Tru
 
     part = until(PATIENCE, f"records of {topic}-{partition}", attempt)
     aborted = {(one["ProducerId"], one["FirstOffset"]) for one in part["AbortedTransactions"] or []}
-    return {"values": list(shown(part["Records"] or b"", aborted)), "stable": part["LastStableOffset"], "end": part["HighWatermark"]}
+    return {"values": shown(part["Records"] or b"", aborted), "stable": part["LastStableOffset"], "end": part["HighWatermark"]}
 
 
-def shown(batches: bytes, aborted: set[tuple[int, int]]) -> Any:
-    """As consumers filter what they get: an aborted transaction hides its producer's records up to its marker."""
-    hidden: set[int] = set()
-    while len(batches) >= 61:
-        offset, size = struct.unpack(">qi", batches[:12])
-        attributes, producer = struct.unpack(">h", batches[21:23])[0], struct.unpack(">q", batches[43:51])[0]
-        count, records = struct.unpack(">i", batches[57:61])[0], batches[61 : 12 + size]
-        batches = batches[12 + size :]
-        hidden |= {each for each, first in aborted if each == producer and first <= offset}
-        if attributes & 0x20:
-            aborted = {(each, first) for each, first in aborted if each != producer or first > offset}
-            hidden.discard(producer)
-        elif producer not in hidden or not attributes & TRANSACTIONAL:
-            yield from values_of(records, count)
+def shown(batches: bytes, aborted: set[tuple[int, int]]) -> list[bytes]:
+    return [record.value or b"" for record in records_in(batches, aborted)]
 
 
 def varint(data: bytes, at: int) -> tuple[int, int]:
@@ -149,18 +137,3 @@ def varint(data: bytes, at: int) -> tuple[int, int]:
         shift, at = shift + 7, at + 1
         if data[at - 1] < 0x80:
             return (raw >> 1) ^ -(raw & 1), at
-
-
-def values_of(records: bytes, count: int) -> Any:
-    """Of a batch that is not compressed."""
-    at = 0
-    for _ in range(count):
-        size, at = varint(records, at)
-        end = at + size
-        at += 1  # attributes
-        for _ in range(2):  # deltas of time and offset
-            _, at = varint(records, at)
-        key, at = varint(records, at)
-        size, at = varint(records, at + max(key, 0))
-        yield records[at : at + max(size, 0)]
-        at = end

@@ -14,7 +14,7 @@ import fastavro
 import grpc_tools
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from grpc_tools import protoc
-from kafka_wire import crc32c, string, varint
+from kafka_wire import string
 
 PRIMITIVES = {"INTEGER": ">i", "BIGINT": ">q", "DOUBLE": ">d"}
 
@@ -141,51 +141,6 @@ class Serde:
         if self.format == "PROTOBUF":
             return from_protobuf(self.message_class(found).FromString(data[6:]))
         return fastavro.schemaless_reader(io.BytesIO(data[5:]), json.loads(found["schema"]))
-
-
-def murmur2(data):
-    """The hash of Kafka's default partitioner."""
-    def mix(number):
-        return number * 0x5BD1E995 & 0xFFFFFFFF
-
-    whole, state = len(data) & ~3, 0x9747B28C ^ len(data)
-    for (word,) in struct.iter_unpack("<I", data[:whole]):
-        state = mix(state) ^ mix(mix(word) ^ mix(word) >> 24)
-    if data[whole:]:
-        state = mix(state ^ int.from_bytes(data[whole:], "little"))
-    state = mix(state ^ state >> 13)
-    return (state ^ state >> 15) & 0x7FFFFFFF
-
-
-def batch_of(key, value, timestamp, headers):
-    def sized(data):
-        return varint(-1) if data is None else varint(len(data)) + data
-
-    body = b"\0\0\0" + sized(key) + sized(value) + varint(len(headers)) + b"".join(sized(name) + sized(data) for name, data in headers)
-    tail = struct.pack(">hiqqqhii", 0, 0, timestamp, timestamp, -1, -1, -1, 1) + sized(body)
-    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
-
-
-def records_in(batches):
-    """(key, value, timestamp) of uncompressed batches."""
-    data = io.BytesIO(batches)
-
-    def number():
-        value = shift = 0
-        while (byte := data.read(1)[0]) & 0x80:
-            value, shift = value | (byte & 0x7F) << shift, shift + 7
-        value |= byte << shift
-        return value >> 1 ^ -(value & 1)
-
-    def sized():
-        return None if (size := number()) < 0 else data.read(size)
-
-    while header := data.read(61):
-        for _ in range(int.from_bytes(header[57:])):
-            end = number() + data.tell()
-            _, delta, _ = data.read(1), number(), number()
-            yield sized(), sized(), int.from_bytes(header[27:35]) + delta
-            data.seek(end)
 
 
 def end_offset(connection, topic, partition):

@@ -19,6 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import records  # noqa: E402
 from google.protobuf import text_format  # noqa: E402
 from kafka_wire import Connection  # noqa: E402
+from keyed_records import Record, batch_of, murmur2, records_in  # noqa: E402
 from services import Platform  # noqa: E402
 from waiting import until  # noqa: E402
 
@@ -180,8 +181,8 @@ class Runner:
             if window := entry.get("window"):
                 key += (struct.pack(">q", window["end"]) if window["type"] == "session" else b"") + struct.pack(">q", window["start"])
             headers = [(item["KEY"].encode(), item["VALUE"] and base64.b64decode(item["VALUE"])) for item in entry.get("headers", [])]
-            batch = records.batch_of(key, values.encode(entry["value"]), entry.get("timestamp", 0), headers)
-            place = entry["topic"], 0 if key is None else records.murmur2(key) % len(self.partitions(entry["topic"]))
+            batch = batch_of([Record(key, values.encode(entry["value"]), entry.get("timestamp", 0))], headers)
+            place = entry["topic"], 0 if key is None else murmur2(key) % len(self.partitions(entry["topic"]))
             until(LIMIT, "a write", lambda place=place, batch=batch: self.kafka.produce_batch(*place, batch)[0] == 0)
 
     def is_idle(self):
@@ -203,7 +204,7 @@ class Runner:
 
     def read(self, topic):
         keys, values = self.serdes(topic)
-        found = [record for index in self.partitions(topic) for record in records.records_in(self.kafka.fetch(topic, index, 0, 0)[2])]
+        found = [record for index in self.partitions(topic) for record in records_in(self.kafka.fetch(topic, index, 0, 0)[2])]
         return [{"key": keys.decode(key), "value": values.decode(value), "timestamp": timestamp} for key, value, timestamp in found]
 
     def execute(self, case):
