@@ -1,4 +1,5 @@
 #include <doctest/doctest.h>
+#include <highwater/streams/serdes.h>
 
 #include <deque>
 #include <map>
@@ -15,22 +16,21 @@ constexpr std::int32_t join_partitions = 3;
 // A left row's first letter is its foreign key; 'z' means none.
 Plan foreign_key_plan(JoinKind kind) {
   Graph graph;
-  const auto table = [&](const char* name) {
-    return graph.to_table(graph.source(name, raw_format()), {name, raw_format()});
+  const Format texts{detail::default_codec<std::string>(), detail::default_codec<std::string>()};
+  static const auto text_at = [](const void* row) {
+    return row == nullptr ? "null" : *static_cast<const std::string*>(row);
   };
-  const auto reference = [key = std::string_view()](const Event& event) mutable -> const void* {
-    key = raw_bytes(event.value)->substr(0, 1);
+  const auto table = [&](const char* name) { return graph.to_table(graph.source(name, texts), {name, texts}); };
+  const auto reference = [key = std::string()](const Event& event) mutable -> const void* {
+    key = text_at(event.value).substr(0, 1);
     return key == "z" ? nullptr : &key;
   };
-  const auto pair = [text = std::string(), view = std::string_view()](const Event&, const void* left,
-                                                                      const void* right) mutable -> const void* {
-    text.assign(*raw_bytes(left)).append("+").append(raw_bytes(right).value_or("null"));
-    return &(view = text);
+  const auto pair = [text = std::string()](const Event&, const void* left, const void* right) mutable -> const void* {
+    return &(text = text_at(left) + "+" + text_at(right));
   };
   const NodeId left = table("left");
-  const NodeId joined = graph.join_foreign_key(left, table("right"), kind, reference, pair, raw_format(), raw_format(),
-                                               {"", raw_format()});
-  graph.sink(joined, "out", raw_format());
+  graph.sink(graph.join_foreign_key(left, table("right"), kind, reference, pair, texts, texts, {"", texts}), "out",
+             texts);
   return Plan::create(graph.body()).value();
 }
 

@@ -1,0 +1,144 @@
+"""Old data gives the result of a batch, idle windows close, and a result that the broker would refuse is skipped or named."""
+
+import bisect
+import json
+import os
+import random
+import time
+import unittest
+from collections import Counter, defaultdict
+
+from sql_server_test import EARLIEST, eventually
+from sql_topics import TopicsTest
+
+from kafka_wire import Connection, produce_when_led
+
+RECORDS = int(os.environ.get("RECORDS", "12000"))
+PARTITIONS = 12
+HOUR = 3_600_000
+START = 1_700_000_000_000 // HOUR * HOUR
+EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2"}
+WINDOW = "WINDOW TUMBLING (SIZE 6 HOURS, RETENTION 30 DAYS, GRACE PERIOD 0 SECONDS)"
+
+
+def window_of(event):
+    return event["ts"] // (6 * HOUR) * 6 * HOUR
+
+
+def ten_days(count, seed):
+    """Events in time order. Their times are even for an even seed, and odd otherwise."""
+    rng = random.Random(seed)
+    return [{"item": f"i{rng.randrange(40)}", "shop": rng.randrange(5), "ts": START + 2 * half + seed % 2}
+            for half in sorted(rng.sample(range(120 * HOUR), count))]
+
+
+def counts(events):
+    return [[*key, n] for key, n in Counter((event["shop"], window_of(event)) for event in events).items()]
+
+
+class EventTime(TopicsTest):
+    def declare(self, name, partitions=PARTITIONS):
+        self.ksql(f"CREATE STREAM {name} (item STRING, shop INT, ts BIGINT)"
+                  f" WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS={partitions});")
+
+    def write(self, name, events, partitions=PARTITIONS):
+        """The partitions differ in size, and of several the last one stays empty."""
+        rng = random.Random(1)
+        values = defaultdict(list)
+        for event in events:
+            values[min(rng.randrange(max(partitions - 1, 1)) for _ in range(2))].append(json.dumps(event).encode())
+        with Connection(self.platform.node.port) as connection:
+            for partition, own in values.items():
+                for first in range(0, len(own), 2000):
+                    produce_when_led(connection, name, partition, own[first:first + 2000])
+
+    def test_joins_and_windows_over_old_data_equal_the_batch_on_two_servers_of_which_one_is_killed(self):
+        settings = {"ksql.streams.consumer.session.timeout.ms": 6000}
+        self.start(settings)
+        other = self.start(settings)
+        sales, visits, prices = ten_days(RECORDS, 2), ten_days(RECORDS // 4, 3), ten_days(600, 5)
+        self.declare("sales")
+        self.declare("visits")
+        self.ksql("CREATE TABLE prices (item STRING PRIMARY KEY, shop INT, ts BIGINT)"
+                  f" WITH (KAFKA_TOPIC='prices', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS={PARTITIONS});")
+        self.platform.tool("console-producer", "--topic", "prices", "--reader-property", "parse.key=true",
+                           input="".join(f"{price['item']}\t{json.dumps(price)}\n" for price in prices))
+        self.write("sales", sales)
+        self.write("visits", visits)
+        select = "CREATE TABLE {} AS SELECT s.shop AS shop, COUNT(*) AS n FROM sales s JOIN {} ON s.item = o.item {} GROUP BY s.shop;"
+        self.create(select.format("priced", "prices o", f"{WINDOW} WHERE o.shop > 1"), EARLIEST | EXACTLY_ONCE)
+        self.create(select.format("visited", "visits o WITHIN 1 HOUR GRACE PERIOD 0 SECONDS", WINDOW), EARLIEST | EXACTLY_ONCE)
+        eventually("the first result", lambda: self.rows("SELECT * FROM priced;"))
+        other.kill()
+        other.start().wait_ready()
+
+        price_changes, visit_times = defaultdict(list), defaultdict(list)
+        for price in prices:
+            price_changes[price["item"]].append((price["ts"], price["shop"]))
+        for visit in visits:
+            visit_times[visit["item"]].append(visit["ts"])
+        priced, visited = [], []
+        for sale in sales:
+            changes, times = price_changes[sale["item"]], visit_times[sale["item"]]
+            if (known := bisect.bisect(changes, (sale["ts"],))) and changes[known - 1][1] > 1:
+                priced.append(sale)
+            near = times[bisect.bisect_left(times, sale["ts"] - HOUR):bisect.bisect_right(times, sale["ts"] + HOUR)]
+            visited += [sale | {"ts": max(sale["ts"], visit)} for visit in near]
+        self.assert_rows("SELECT shop, WINDOWSTART, n FROM priced;", counts(priced))
+        self.assert_rows("SELECT shop, WINDOWSTART, n FROM visited;", counts(visited))
+
+    def test_a_chain_of_queries_and_a_backlog_after_a_pause_equal_the_batch(self):
+        self.start()
+        events = ten_days(RECORDS, 2)
+        self.declare("orders")
+        self.write("orders", events[:RECORDS // 2])
+        self.create("CREATE STREAM moved AS SELECT * FROM orders PARTITION BY shop;", EARLIEST)
+        select = f"CREATE TABLE {{}} AS SELECT shop, COUNT(*) AS n FROM {{}} {WINDOW} GROUP BY shop;"
+        self.create(select.format("chained", "moved"), EARLIEST)
+        query = self.create(select.format("direct", "orders"), EARLIEST)
+        for table in ("chained", "direct"):
+            self.assert_rows(f"SELECT shop, WINDOWSTART, n FROM {table};", counts(events[:RECORDS // 2]))
+        self.ksql(f"PAUSE {query};")
+        eventually("the pause", lambda: self.explain(query)["phase"] == "PAUSED")
+        self.write("orders", events[RECORDS // 2:])
+        self.ksql(f"RESUME {query};")
+        self.assert_rows("SELECT shop, WINDOWSTART, n FROM direct;", counts(events))
+
+    def test_the_last_windows_close_on_an_idle_topic_and_later_ones_still_take_records(self):
+        self.start()
+        events = ten_days(2000, 2)
+        self.declare("quiet")
+        self.write("quiet", events)
+        self.create(f"CREATE TABLE closed AS SELECT shop, COUNT(*) AS n FROM quiet {WINDOW} GROUP BY shop EMIT FINAL;"
+                    "CREATE STREAM closings (n BIGINT) WITH (KAFKA_TOPIC='CLOSED', VALUE_FORMAT='JSON');",
+                    EARLIEST | {"highwater.window.idle.close.ms": 1})
+        self.assert_rows("SELECT n FROM closings;", [[n] for _, _, n in counts(events)])
+        later = [{"shop": 0, "ts": START + 300 * HOUR}] * 1000
+        self.write("quiet", later, 1)
+        self.assert_rows("SELECT n FROM closings;", [[n] for _, _, n in counts(events + later)])
+
+    def test_a_refused_result_is_skipped_or_named_and_its_neighbours_are_written_once(self):
+        self.start()
+        now = int(time.time() * 1000)
+        self.declare("mixed", 1)
+        self.write("mixed", [{"shop": 0, "ts": now}, {"shop": 1, "ts": now + 3 * HOUR}, {"shop": 2, "ts": now},
+                             {"shop": 3, "ts": now, "item": "x" * 3000}, {"shop": 4, "ts": now}], 1)
+
+        def copy(name, properties):
+            self.topic("--create", name, "--config", "max.message.bytes=2000")
+            return self.create(f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{name}') AS SELECT * FROM mixed;", EARLIEST | properties)
+        skips = {"ksql.fail.on.production.error": False}
+        copy("skipped", skips)
+        copy("skipped_once", skips | EXACTLY_ONCE)
+        failing = [copy("named", {}), copy("named_once", EXACTLY_ONCE)]
+        for name in ("skipped", "skipped_once"):
+            self.assert_rows(f"SELECT shop FROM {name};", [[0], [2], [4]])
+        for query in failing:
+            failures = set()
+            eventually("three failures", lambda q=query, seen=failures: seen.add(self.explain(q)["lastErrorTime"]) or len(seen - {None}) >= 3)
+            self.assertIn("(input mixed-0, offset 1): The timestamp", self.explain(query)["lastError"])
+        self.assertEqual(self.rows("SELECT shop FROM named;"), [[0]])
+
+
+if __name__ == "__main__":
+    unittest.main()
