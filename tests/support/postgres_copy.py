@@ -149,6 +149,7 @@ class Oracle:
         platform = stack.enter_context(Platform(binary, {"group.min.session.timeout.ms": 1000}))
         settings = worker_settings("copy") | {"session.timeout.ms": 4000, "offset.flush.interval.ms": 1000, "producer.compression.type": "lz4",
                                               "value.converter.replace.null.with.default": "false", "producer.max.request.size": 4_000_000,
+                                              "connector.client.config.override.policy": "All",
                                               "exactly.once.source.support": "enabled" if seed % 2 == 0 else "disabled"}
         self.lab = Lab(platform.bootstrap, platform.start("connect", settings))
         self.tables = [table for schema in FORMS for table in tables_of(schema, self.rng, large_bytes)]
@@ -166,7 +167,7 @@ class Oracle:
                 "topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1,
                 "topic.creation.default.max.message.bytes": 4_000_000})
         topics = [self.topic_of(table) for table in self.tables]
-        self.lab.wait("the snapshots' topics", lambda: len(self.end_offsets()) == len(topics))
+        self.lab.wait("the snapshots' topics", lambda: len(self.end_offsets()) == len(topics), interval=0.2)
         urls = {"direct": f"jdbc:postgresql://127.0.0.1:{self.database.port}/direct", "pooled": self.pooler.url("pooled")}
         # Several sinks share the pool's sessions.
         for name, copy, share in [("direct", "direct", topics), *((f"pooled{n}", "pooled", topics[n::3]) for n in range(3))]:
@@ -212,7 +213,7 @@ class Oracle:
     def end_offsets(self):
         partitions = [f"-t{self.topic_of(table)}:0:-1" for table in self.tables]
         lines = subprocess.run(["kcat", "-Q", "-b", self.lab.bootstrap, *partitions], capture_output=True, text=True, timeout=PATIENCE).stdout
-        return {words[0]: int(words[-1]) for words in map(str.split, lines.splitlines())}
+        return {words[0]: int(words[-1]) for words in map(str.split, lines.splitlines()) if words[-1].isdigit()}
 
     def has_committed_all(self):
         """Otherwise a sink still holds a record that may turn out to be bad."""

@@ -311,8 +311,12 @@ Result<void> append_array(std::string& out, const Value& array, const Schema& el
       out += "NULL";
       continue;
     }
+    if (element.type() == Type::array && target.kind != Kind::json) {
+      HW_TRY(append_array(out, item, element.element(), target, options));
+      continue;
+    }
     text.clear();
-    HW_TRY(append_column_text(text, item, element, target, options));
+    HW_TRY(append_column_text(text, item, element, {target.kind, target.decimal_point}, options));
     append_quoted(out, text);
   }
   out += '}';
@@ -382,7 +386,11 @@ std::string column_type(const Schema& schema, const Options& options) {
 
 Result<void> append_column_text(std::string& out, const Value& value, const Schema& schema, Target target,
                                 const Options& options) {
-  if (is_sql_array(schema, options)) return append_array(out, value, schema.element(), target, options);
+  const bool is_array = schema.type() == Type::array && schema.element();
+  if (target.is_array ? is_array : target.kind != Kind::json && is_sql_array(schema, options))
+    return append_array(out, value, schema.element(), target, options);
+  // The text of a whole array is left to the server.
+  if (target.is_array) target = {};
   const std::size_t start = out.size();
   const LogicalType* type = logical_type(schema, options);
   HW_TRY(type == nullptr ? append_plain(out, value, schema, target.kind, options)

@@ -19,6 +19,7 @@ struct Target {
 
   Kind kind = Kind::other;
   char decimal_point = '.';  // of money, in the server's lc_monetary
+  bool is_array = false;
 };
 
 // Structs, maps and nested arrays become jsonb.

@@ -16,7 +16,7 @@ constexpr int max_attempts = 3;
 
 constexpr char columns_query[] = R"({};
 SELECT attname, atttypid, proname,
-       CASE proname WHEN 'cash_out' THEN substring(1.5::money::text FROM '1([.,])5') END
+       CASE proname WHEN 'cash_out' THEN substring(1.5::money::text FROM '1([.,])5') END, own.typcategory = 'A'
 FROM pg_attribute JOIN pg_type own ON own.oid = atttypid
      JOIN pg_type item ON item.oid = CASE WHEN own.typcategory = 'A' AND own.typelem <> 0 THEN own.typelem ELSE own.oid END
      JOIN pg_proc ON pg_proc.oid = item.typoutput
@@ -58,7 +58,8 @@ TaskResult<Database::Table> Database::describe(const std::string& table) {
   HW_ASSIGN(const postgres::Rows rows, connection_.query(fmt::format(columns_query, settings_, jdbc::literal(table))));
   Table described;
   for (int row = 0; row < rows.size(); ++row) {
-    described.columns[rows.text(row, 0)] = {Target::kind_of(rows.text(row, 2)), rows.text(row, 3) == "," ? ',' : '.'};
+    described.columns[rows.text(row, 0)] = {Target::kind_of(rows.text(row, 2)), rows.text(row, 3) == "," ? ',' : '.',
+                                            rows.flag(row, 4)};
     described.signature += fmt::format("{}:{},", rows.text(row, 0), rows.text(row, 1));
   }
   return described;

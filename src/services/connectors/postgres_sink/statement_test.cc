@@ -61,6 +61,12 @@ TEST_CASE("the type of the column decides the text of a value") {
   CHECK(column_text(Value::bytes("\x05"), bits, options, {varbit}) == "101");
   CHECK(column_text(Value::bytes("\x05"), bits, options, {bytea}) == "\\x05");
   CHECK(column_text(Value::bytes("\x05"), bits, options, {number}) == "refused");
+  const Schema matrix = Schema::array(Schema::array(Type::int32));
+  const Value one = Value::array({Value::array({Value::int32(1)})});
+  CHECK(column_text(one, matrix, {}, {.kind = number, .is_array = true}) == "{{1}}");
+  CHECK(column_text(one, matrix, {}, {.kind = json, .is_array = true}) == R"({"[1]"})");
+  CHECK(column_text(Value::array({}), matrix.element(), {}, {json}) == "[]");
+  CHECK(column_text(Value::string("{}"), Type::string, {}, {.kind = hstore, .is_array = true}) == "{}");
   CHECK(column_text(Value::boolean(true), Type::boolean, {}, {bit}) == "1");
   CHECK(column_text(Value::float64(1.5e10), Type::float64, {}, {money}) == "15000000000");
   CHECK(column_text(Value::string("1234.50"), Type::string, {}, {money, ','}) == "1234,50");
