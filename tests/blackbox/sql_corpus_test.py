@@ -19,7 +19,8 @@ class SqlCorpus(unittest.TestCase):
     def test_each_statement_prints_what_the_corpus_expects(self):
         platform = self.enterContext(Platform(BINARY, BROKER))
         registry = platform.start("registry")
-        worker = platform.start("connect", cluster_settings("corpus"))
+        worker = platform.start("connect", cluster_settings("corpus") | {"value.converter": "io.confluent.connect.avro.AvroConverter",
+                                                                         "value.converter.schema.registry.url": registry.url})
         server = platform.start("sql-server", {"ksql.schema.registry.url": registry.url, "ksql.connect.url": worker.url,
                                                "ksql.streams.state.dir": f"{platform.folder}/state", "ksql.streams.commit.interval.ms": 50})
         Path(platform.folder, "script.sql").write_text("SHOW TYPES;")

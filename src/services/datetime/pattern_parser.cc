@@ -91,8 +91,9 @@ class PatternParser {
 
   bool read_part(const Part& part, std::span<const Part> following) {
     if (part.letter == 0) return accept(part.literal);
-    while ((part.padding > 0 || is_lenient()) && rest_.starts_with(' ')) rest_.remove_prefix(1);
-    if (part.is_numeric()) return read_number(part, following);
+    std::size_t spaces = 0;
+    for (; (part.padding > 0 || is_lenient()) && rest_.starts_with(' '); ++spaces) rest_.remove_prefix(1);
+    if (part.is_numeric()) return read_number(part, following, spaces);
     if (part.letter == 'V' || part.letter == 'z' || (part.letter == 'Z' && is_lenient())) {
       const auto zone = take_time_zone(rest_);
       zone_ = zone.value_or(zone_);
@@ -114,7 +115,8 @@ class PatternParser {
     return false;
   }
 
-  bool read_number(const Part& part, std::span<const Part> following) {
+  // In the older dialects, leading `spaces` count toward the width of a number without a separator after it.
+  bool read_number(const Part& part, std::span<const Part> following, std::size_t spaces) {
     const bool is_year = std::string_view("yuY").contains(part.letter);
     const bool negative = is_year && accept("-");
     const bool has_sign = negative || (is_year && accept("+"));
@@ -122,7 +124,7 @@ class PatternParser {
     for (; !following.empty() && following[0].is_numeric(); following = following.subspan(1))
       reserved += following[0].count;
     const std::size_t available = std::min(rest_.find_first_not_of("0123456789"), rest_.size());
-    std::size_t width = reserved > 0 ? part.count : available;
+    std::size_t width = reserved > 0 ? part.count - std::min(spaces, part.count) : available;
     if (dialect_ == Dialect::java_time) {
       const bool is_open = has_sign || std::string_view("DAnNg").contains(part.letter) ||
                            (part.count == 1 && part.letter != 'S') || (is_year && part.count == 3);

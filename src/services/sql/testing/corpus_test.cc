@@ -302,7 +302,7 @@ std::string_view signature_of(const Expr& call) {
         if (overload.signature.starts_with(start)) return overload.signature;
       }
     }
-    const Type type = evaluate(bind_expression(*argument, each_scope(rows))).type;
+    const Type type = bind_expression(*argument, each_scope(rows)).value().type();
     arguments.push_back({type, nullptr, argument->kind == ExprKind::interval_unit});
   }
   const auto resolved = resolve_function(call, arguments);
