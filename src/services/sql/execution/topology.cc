@@ -40,6 +40,8 @@ void log_record_error(const streams::RecordError& error, const ProcessingLog& lo
   using Stage = streams::RecordError::Stage;
   using Kind = ProcessingError::Kind;
   std::string text = error.error.text;
+  // Such an entry has no member for the topic.
+  if (error.stage == Stage::produce) text = fmt::format("Cannot write to topic '{}': {}", error.topic, text);
   if (error.record != nullptr)
     text +=
         fmt::format(" (input {}-{}, offset {})", error.record->topic, error.record->partition, error.record->offset);

@@ -146,9 +146,9 @@ std::string query_text(const Json& query) {
                        {"Phase", "phase"},
                        {"Held because", "holdReason"},
                        {"Last progress", "lastProgressTime"},
+                       {"Last error", "lastError"},
                        {"Guarantee", "processingGuarantee"},
                        {"Late records", "lateRecords"},
-                       {"Last error", "lastError"},
                        {"Creator", "creator"},
                        {"Sources", "sources"},
                        {"Sinks", "sinks"}}) +
