@@ -3,7 +3,6 @@
 import base64
 import json
 import os
-import shutil
 import subprocess
 import sys
 import unittest
@@ -28,9 +27,8 @@ class SecureMinio(Minio):
         self.authority = Authority(f"{self.folder}/authority")
         identity = self.authority.issue("/CN=localhost")
         os.makedirs(f"{self.folder}/.minio/certs")
-        for name in ("private.key", "public.crt"):
-            shutil.copy(identity, f"{self.folder}/.minio/certs/{name}")
-        subprocess.run(["openssl", "x509", "-in", identity, "-out", f"{self.folder}/.minio/certs/public.crt"], check=True)
+        for part, name in (("pkey", "private.key"), ("x509", "public.crt")):
+            subprocess.run(["openssl", part, "-in", identity, "-out", f"{self.folder}/.minio/certs/{name}"], check=True)
         self.url = f"https://127.0.0.1:{self.port}"
         self.ca = self.authority.certificate
 
@@ -48,10 +46,16 @@ class Access(unittest.TestCase):
         self.lab.produce(name, [("k", {"n": n}) for n in range(4)])
         self.lab.create_sink(name, PLAIN | self.minio.sink("json") | {"flush.size": 2} | settings)
 
-    def wait_for_numbers(self, name, count, *options):
-        paths = self.lab.wait("the files", lambda: len(found := self.minio.paths(f"topics/{name}")) == count // 2 and found, interval=0.2)
-        self.assertEqual([json.loads(line)["n"] for path in paths for line in self.minio.read(path, *options).splitlines()], list(range(count)))
-        return paths
+    def restart_with_more(self, name):
+        self.assertEqual(self.lab.worker.post(f"/connectors/{name}/tasks/0/restart").status, 204)
+        self.lab.produce(name, [("k", {"n": n}) for n in range(4, 8)])
+
+    def wait_for_files(self, name, count):
+        return self.lab.wait("the files", lambda: len(found := self.minio.paths(f"topics/{name}")) == count and found, interval=0.2)
+
+    def wait_for_numbers(self, name, count):
+        lines = [line for path in self.wait_for_files(name, count // 2) for line in self.minio.read(path).splitlines()]
+        self.assertEqual([json.loads(line)["n"] for line in lines], list(range(count)))
 
     def test_the_contract_of_a_store(self):
         with Minio() as minio:
@@ -65,12 +69,13 @@ class Access(unittest.TestCase):
                                         "s3.credentials.provider.sts.role.arn": "arn:aws:iam::1:role/archive", "highwater.sts.url": self.minio.url})
         self.wait_for_numbers("role", 4)
 
-        key = os.urandom(32)
-        self.archive("encrypted", trusted | {"s3.ssea.name": "AES256", "s3.sse.customer.key": base64.b64encode(key).decode()})
-        digest = subprocess.run(["openssl", "md5", "-binary"], input=key, capture_output=True, check=True).stdout
-        fields = {"algorithm": "AES256", "key": base64.b64encode(key).decode(), "key-md5": base64.b64encode(digest).decode()}
-        paths = self.wait_for_numbers("encrypted", 4, *(f"-Hx-amz-server-side-encryption-customer-{name}: {value}" for name, value in fields.items()))
-        self.assertRaises(subprocess.CalledProcessError, self.minio.read, paths[0])
+        # The restarted task reads its commit with the key. curl 7 cannot sign a request that has one.
+        self.archive("encrypted", trusted | {"s3.ssea.name": "AES256", "s3.sse.customer.key": base64.b64encode(os.urandom(32)).decode()})
+        self.wait_for_files("encrypted", 2)
+        self.restart_with_more("encrypted")
+        with self.assertRaises(subprocess.CalledProcessError) as refused:
+            self.minio.read(self.wait_for_files("encrypted", 4)[0])
+        self.assertIn(b"Server Side Encryption", refused.exception.stdout)
 
         other = Authority(f"{self.minio.folder}/other")
         self.archive("untrusted", trusted | {"s3.ssl.truststore.location": other.certificate})
@@ -89,8 +94,7 @@ class Access(unittest.TestCase):
         self.start(Minio())
         self.archive("kept", self.limited_to("s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload"))
         self.wait_for_numbers("kept", 4)
-        self.lab.worker.post("/connectors/kept/tasks/0/restart")
-        self.lab.produce("kept", [("k", {"n": n}) for n in range(4, 8)])
+        self.restart_with_more("kept")
         self.wait_for_numbers("kept", 8)
         self.archive("denied", self.limited_to("s3:ListBucket", "s3:GetObject"))
         self.assertIn("needs s3:PutObject", self.lab.wait_for_failure("denied"))
