@@ -30,6 +30,7 @@ from servers import Apache, Process, free_ports  # noqa: E402
 from services import Platform  # noqa: E402
 
 PARTITIONS = 2
+CACHE = 32 << 20
 STATE_CACHE = 4 << 20
 COLUMNS = {"bids": "auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, ts BIGINT",
            "auctions": "auction BIGINT, seller BIGINT, item STRING, ts BIGINT"}
@@ -99,7 +100,7 @@ class Bench:
 
     def program(self, command: list[str], job: str, output: str) -> Iterator[list[int]]:
         settings = {"bootstrap.servers": self.platform.bootstrap, "application.id": output, "state.dir": self.folder / "state",
-                    "commit.interval.ms": 1000, "statestore.cache.max.bytes": STATE_CACHE if job == "state" else 32 << 20}
+                    "commit.interval.ms": 1000, "statestore.cache.max.bytes": STATE_CACHE if job == "state" else CACHE}
         process = Process([*command, job, output, *(f"{key}={value}" for key, value in settings.items())], self.folder / f"{output}.log")
         try:
             yield [process.process.pid]
@@ -121,6 +122,7 @@ class Bench:
     def sql(self, job: str, output: str) -> Iterator[list[int]]:
         server = self.platform.start("sql-server", {"ksql.service.id": output, "ksql.streams.state.dir": self.folder / "state",
                                                     "ksql.streams.processing.guarantee": "at_least_once",
+                                                    "ksql.streams.statestore.cache.max.bytes": CACHE,
                                                     "ksql.streams.commit.interval.ms": 1000, "ksql.streams.num.stream.threads": 1})
         text = "".join(f"CREATE STREAM {topic} (k STRING KEY, {columns}) WITH (kafka_topic='{topic}', value_format='JSON', timestamp='ts');"
                        for topic, columns in COLUMNS.items())
