@@ -53,7 +53,7 @@ class EventTime(TopicsTest):
                     produce_when_led(connection, name, partition, own[first:first + 2000])
 
     def test_joins_and_windows_over_old_data_equal_the_batch_on_two_servers_of_which_one_is_killed(self):
-        settings = {"ksql.streams.consumer.session.timeout.ms": 6000}
+        settings = {"ksql.streams.consumer.session.timeout.ms": 6000, "ksql.streams.highwater.time.order.timeout.ms": 3_600_000}
         self.start(settings)
         other = self.start(settings)
         sales, visits, prices = ten_days(RECORDS, 2), ten_days(RECORDS // 4, 3), ten_days(600, 5)
@@ -66,8 +66,9 @@ class EventTime(TopicsTest):
         self.write("sales", sales)
         self.write("visits", visits)
         select = "CREATE TABLE {} AS SELECT s.shop AS shop, COUNT(*) AS n FROM sales s JOIN {} ON s.item = o.item {} GROUP BY s.shop;"
-        self.create(select.format("priced", "prices o", f"{WINDOW} WHERE o.shop > 1"), EARLIEST | EXACTLY_ONCE)
-        self.create(select.format("visited", "visits o WITHIN 1 HOUR GRACE PERIOD 0 SECONDS", WINDOW), EARLIEST | EXACTLY_ONCE)
+        queries = [self.create(text, EARLIEST | EXACTLY_ONCE) for text in (
+            select.format("priced", "prices o", f"{WINDOW} WHERE o.shop > 1"),
+            select.format("visited", "visits o WITHIN 1 HOUR GRACE PERIOD 0 SECONDS", WINDOW))]
         eventually("the first result", lambda: self.rows("SELECT * FROM priced;"))
         other.kill()
         other.start().wait_ready()
@@ -86,6 +87,8 @@ class EventTime(TopicsTest):
             visited += [sale | {"ts": max(sale["ts"], visit)} for visit in near]
         self.assert_rows("SELECT shop, WINDOWSTART, n FROM priced;", counts(priced))
         self.assert_rows("SELECT shop, WINDOWSTART, n FROM visited;", counts(visited))
+        for found in map(self.explain, queries):
+            self.assertEqual((found["lateRecords"], found["queryWarnings"]), (0, []))
 
     def test_a_chain_of_queries_and_a_backlog_after_a_pause_equal_the_batch(self):
         self.start()

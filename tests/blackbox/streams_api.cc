@@ -1,6 +1,7 @@
 // The streams runtime against the broker at $SERVERS, with state below $FOLDER. streams_test.py runs it.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -211,6 +212,114 @@ TEST_CASE("instances share tasks and a standby takes over") {
   CHECK(total(b) == 400);
   b.resume();
   eventually([&] { return total(b) == 800; });
+}
+
+// Two paused instances with one task of each subtopology. All records go to one window task, in 24 MB.
+struct UnevenPair {
+  static constexpr int records = 2'400;
+
+  UnevenPair(const Text& name, const Config& more) : job(name, 2) {
+    job.topology.stream<Text, Text>(name + ".left")
+        .group_by([](const Text&) { return Text("all"); })
+        .windowed_by(Windows::tumbling(Milliseconds(10)).with_retention(Milliseconds(records)))
+        .count({"counts"});
+    const Text value(10'000, 'x');
+    for (int time = 0; time < records; ++time)
+      must(job.producer.send({.topic = name + ".left", .value = value, .partition = time % 2, .timestamp = time}));
+    must(job.producer.flush());
+    for (const char* instance : {"a", "b"})
+      both.push_back(
+          job.start(instance, more, {.starts_paused = true, .on_warning = [this](const Text&) { ++warnings; }}));
+    const auto is_ready = [](const Status& status) {
+      return status.state == State::paused && status.tasks.size() == 2 && status.tasks[0].subtopology == 0 &&
+             status.tasks[1].subtopology == 1;
+    };
+    eventually([&] { return is_ready(both[0].status()) && is_ready(both[1].status()); });
+    const Text key = "all";
+    if (!must(both[0].locate("counts", &key)).is_local) std::swap(both[0], both[1]);
+  }
+
+  std::int64_t counted() const {
+    std::int64_t sum = 0;
+    must(StoreReader<Windowed<Text>, std::int64_t>(both[0], "counts").all([&](const auto&, std::int64_t n) {
+      sum += n;
+    }));
+    return sum;
+  }
+
+  Job job;
+  std::atomic<int> warnings = 0;
+  std::vector<Application> both;  // the first has the window task
+};
+
+TEST_CASE("records of an instance that is far ahead are fetched again, and none becomes late") {
+  UnevenPair pair("ahead", {});
+  pair.both[0].resume();
+  eventually([&] { return pair.both[0].status().tasks[0].inputs[0].committed == UnevenPair::records / 2; });
+  CHECK(pair.counted() == 0);
+  pair.both[1].resume();
+  eventually([&] { return pair.counted() == UnevenPair::records; });
+  CHECK((pair.both[0].status().late == 0 && pair.warnings == 0));
+}
+
+TEST_CASE("an instance that stays behind delays the others only until the timeout") {
+  UnevenPair pair("behind", {{"highwater.time.order.timeout.ms", "300"}});
+  pair.both[0].resume();
+  eventually([&] { return pair.counted() == UnevenPair::records / 2; });
+  CHECK(pair.warnings > 0);
+  pair.both[1].resume();
+  eventually([&] { return pair.counted() + std::int64_t(pair.both[0].status().late) == UnevenPair::records; });
+  CHECK(pair.both[0].status().late > 0);
+}
+
+TEST_CASE("a static member that returns does not wait for the idle tasks of the others") {
+  Job job("static", 2);
+  job.topology.stream<Text, Text>("static.left")
+      .group_by([](const Text& value) { return value; })
+      .windowed_by(Windows::tumbling(Milliseconds(10)))
+      .count();
+  const auto start = [&](const char* name) {
+    return job.start(name, {{"group.instance.id", name}, {"highwater.time.order.timeout.ms", "3600000"}});
+  };
+  Application a = start("a"), b = start("b");
+  const auto has_read_all = [&](const Application& application) {
+    const Status status = application.status();
+    const auto is_done = [](const TaskStatus& task) { return task.inputs[0].committed == task.inputs[0].end; };
+    return status.state == State::running && status.tasks.size() == 2 && std::ranges::all_of(status.tasks, is_done);
+  };
+  for (const bool restarts_a : {true, false}) {
+    eventually([&] { return has_read_all(a) && has_read_all(b); });
+    must((restarts_a ? a : b).close());
+    (restarts_a ? a : b) = start(restarts_a ? "a" : "b");
+  }
+  for (int value = 0; value < 20; ++value) must(job.producer.deliver({"static.left", "k", std::to_string(value)}));
+  eventually([&] { return a.status().consumed + b.status().consumed == 40; });
+}
+
+TEST_CASE("a result is skipped although its topic's limit was lowered after the start") {
+  for (const Text guarantee : {"at_least_once", "exactly_once_v2"}) {
+    Job job("lowered-" + guarantee, 1);
+    job.topology.stream<Text, Text>(job.id + ".left").to(job.id + ".out");
+    const Application application =
+        job.start("a", {{"processing.guarantee", guarantee}},
+                  {.on_error = [](const RecordError&) { return ErrorAction::skip; }, .on_warning = [](const Text&) {}});
+    job.send_keys(1);
+    eventually([&] { return application.status().last_progress_time.has_value(); });
+    must(job.admin.change_settings(kafka::Owner::topic, job.id + ".out", {{"max.message.bytes", "1000"}}));
+    eventually([&] {
+      return must(job.admin.describe_settings(kafka::Owner::topic, job.id + ".out"))["max.message.bytes"].value ==
+             "1000";
+    });
+    must(job.producer.deliver({job.id + ".left", "k", Text(2'000, 'x')}));
+    eventually([&] { return application.status().errors == 1; });
+    must(job.producer.deliver({job.id + ".left", "k", "last"}));
+    kafka::Consumer output = job.output();
+    Text values;
+    eventually([&] {
+      for (const kafka::Received& record : must(output.poll({}))) values += record.value.value_or("");
+      return values == "xlast";
+    });
+  }
 }
 
 TEST_CASE("a global table is complete before the first record and survives a restart") {
