@@ -51,6 +51,28 @@ class SqlLanguage(DocTest):
         self.assertRegex(self.verdict({**CASE, "post": {"sources": [{"name": "REVENUE", "type": "stream"}]}}), "^FAIL")
         self.assertRegex(self.verdict({"name": "x", "statements": ["SHOW STREAMS;"], "expectedException": {}}), "^FAIL.*not implemented")
 
+    def test_declared_topics_agree_with_the_statements(self):
+        create = "CREATE STREAM s WITH (kafka_topic='s', value_format='JSON_SR', partitions=3);"
+        topic = {"name": "s", "valueFormat": "JSON", "valueSchema": {"type": "object", "properties": {"weight": {"type": "number"}}}}
+        case = {"name": "x", "statements": [create, "CREATE STREAM o WITH (value_format='JSON') AS SELECT * FROM s;"], "topics": [topic],
+                "inputs": [{"topic": "s", "value": {"weight": 2e10}}], "outputs": [{"topic": "O", "value": {"WEIGHT": 20000000000}}]}
+        self.assertRegex(self.verdict(case), "^PASS")
+        self.assertRegex(self.verdict({**case, "topics": [{**topic, "partitions": 1}]}), "^FAIL.*PARTITIONS=1")
+
+    def test_two_topics_may_share_a_schema_with_a_reference(self):
+        unit = {"name": "unit", "format": "AVRO", "schema": {"type": "enum", "name": "unit", "symbols": ["KG"]}}
+        topics = [{"name": name, "valueFormat": "AVRO", "valueSchemaId": 9, "valueSchemaReferences": [unit],
+                   "valueSchema": {"type": "record", "name": "load", "fields": [{"name": "u", "type": "unit"}]}} for name in "ab"]
+        case = {"name": "x", "topics": topics, "statements": ["CREATE STREAM b WITH (kafka_topic='b', value_format='AVRO');"],
+                "post": {"sources": [{"name": "B", "schema": "u STRING"}]}}
+        self.assertRegex(self.verdict(case), "^PASS")
+
+    def test_a_blacklist_finds_a_repartition_but_not_the_topics_of_a_foreign_key_join(self):
+        tables = [f"CREATE TABLE {name} (k INT PRIMARY KEY, v INT) WITH (kafka_topic='{name}', value_format='JSON');" for name in "ab"]
+        for query, verdict in (("SELECT a.k, b.v FROM a JOIN b ON a.v = b.k", "^PASS"), ("SELECT v, COUNT(*) FROM a GROUP BY v", "^FAIL.*blacklist")):
+            case = {"name": "x", "statements": [*tables, f"CREATE TABLE o AS {query};"], "post": {"topics": {"blacklist": ".*-repartition"}}}
+            self.assertRegex(self.verdict(case), verdict)
+
     def test_an_error_explains_a_habit_from_other_databases(self):
         create = "CREATE STREAM s (a {}) WITH ({}='s', value_format='{}');".format
         for statement, hint in ((create("TEXT", "kafka_topic", "JSON"), "Did you mean STRING"),

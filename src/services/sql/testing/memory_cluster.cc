@@ -57,6 +57,10 @@ Result<void> MemoryCluster::prepare_for(const Statement& statement) {
         topic, Topic{{int_or(with.number("PARTITIONS"), implicit_partitions), int_or(with.number("REPLICAS"), 1)}});
   const bool names_id = with.has("KEY_SCHEMA_ID") || with.has("VALUE_SCHEMA_ID");
   for (const Json& entry : declared_) {
+    const auto partitions = statement.query || entry.contains("partitions") ? std::nullopt : with.number("PARTITIONS");
+    // A declaration that leaves the partitions open does not contradict the first statement that names them.
+    if (entry["name"].text() == topic && partitions > 0 && !topics_[topic].source)
+      topics_[topic].settings.partitions = int_or(partitions, 1);
     if (names_id || entry["name"].text() == topic) HW_TRY(register_schemas(entry, &statement));
   }
   return {};
@@ -68,6 +72,7 @@ Result<void> MemoryCluster::register_schemas(const Json& entry, const Statement*
     const Json& schema = entry[member_of(part, "Schema")];
     if (schema.is_null() || topics_[name].schemas.contains(part)) continue;
     std::string format = entry[member_of(part, "Format")].text();
+    if (upper_case(format) == "JSON") format = "JSON_SR";  // the registry's name for a JSON schema
     if (format.empty() && user != nullptr) format = with_clause_of(*user).text(upper_case(member_of(part, "_FORMAT")));
     if (!uses_registry(parse_format(format).value_or(FormatKind::none))) continue;
     HW_ASSIGN(const auto text, with_references(format, schema, entry[member_of(part, "SchemaReferences")]));
@@ -86,7 +91,9 @@ Result<serde::SchemaText> MemoryCluster::with_references(const std::string& form
   for (const Json& reference : references.items()) {
     const std::string& name = reference["name"].text();
     HW_ASSIGN(const auto referenced, with_references(format, reference["schema"], reference["references"]));
-    HW_ASSIGN(const auto added, as_failure(registry_->import(name, referenced)));
+    // Several topics may refer to one schema. A second version of it would make theirs differ.
+    auto known = registry_->lookup(name, referenced);
+    HW_ASSIGN(const auto added, as_failure(known ? std::move(known) : registry_->import(name, referenced)));
     text.references.push_back({name, name, added.version});
   }
   return text;

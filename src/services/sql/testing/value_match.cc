@@ -44,7 +44,8 @@ bool number_matches(const Json& expected, const Value& actual, const MatchOption
   const auto wanted = serde::Decimal::parse(expected.text());
   if (!wanted) return false;
   if (!decimal) return expected.is_number() ? wanted->to_int() == actual.as_int() : false;
-  return *wanted == actual.as_decimal() && wanted->scale() == actual.as_decimal().scale();
+  // 1.0E12 has no digit after the point either, and is shown as 1000000000000.
+  return *wanted == actual.as_decimal() && std::max(wanted->scale(), 0) == std::max(actual.as_decimal().scale(), 0);
 }
 
 }  // namespace
