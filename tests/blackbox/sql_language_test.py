@@ -51,6 +51,12 @@ class SqlLanguage(DocTest):
         self.assertRegex(self.verdict({**CASE, "post": {"sources": [{"name": "REVENUE", "type": "stream"}]}}), "^FAIL")
         self.assertRegex(self.verdict({"name": "x", "statements": ["SHOW STREAMS;"], "expectedException": {}}), "^FAIL.*not implemented")
 
+    def test_a_case_without_outputs_checks_that_no_query_fails(self):
+        case = {"name": "x", "statements": CASE["statements"], "inputs": [{"topic": "orders", "value": {"amount": "many"}}]}
+        self.assertRegex(self.verdict(case), "^PASS")
+        self.assertRegex(self.verdict({**case, "properties": {"ksql.fail.on.deserialization.error": True}}), "^FAIL.*query .* failed")
+        self.assertRegex(self.verdict({**case, "output": []}), "^FAIL.*'output' but no 'outputs'")
+
     def test_declared_topics_agree_with_the_statements(self):
         create = "CREATE STREAM s WITH (kafka_topic='s', value_format='JSON_SR', partitions=3);"
         topic = {"name": "s", "valueFormat": "JSON", "valueSchema": {"type": "object", "properties": {"weight": {"type": "number"}}}}

@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <array>
+
 #include "services/sql/engine/engine.h"
 #include "services/sql/execution/insert.h"
 #include "services/sql/execution/topology.h"
@@ -30,9 +33,12 @@ Result<void> check_case_shape(const Json& test) {
   for (const Json& statement : test["statements"].items()) {
     if (!statement.is_string()) return failure("each statement must be a string");
   }
-  if (test["inputs"].size() > 0 && !test.contains("outputs") && !test.contains("post") &&
-      !test.contains("expectedException")) {
-    return failure("the case has 'inputs' but no 'outputs'");
+  if (test.contains("outputs") || test.contains("post") || test.contains("expectedException")) return {};
+  // Such a case only shows that no query fails. Any further member may be a misspelled expectation.
+  for (const Json::Member& member : test.members()) {
+    constexpr std::array known{"name", "comment", "comments", "properties", "statements", "topics", "inputs"};
+    if (test["inputs"].size() > 0 && std::ranges::find(known, member.key) == known.end())
+      return failure(fmt::format("the case has 'inputs' and '{}' but no 'outputs'", member.key));
   }
   return {};
 }
