@@ -9,7 +9,8 @@
 #include "foundation/base/utf8.h"
 #include "foundation/base/whole_number.h"
 #include "services/connectors/jdbc_source/position.h"
-#include "services/connectors/postgres_source/time_text.h"
+#include "services/connectors/postgres/bytea_text.h"
+#include "services/connectors/postgres/time_text.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
@@ -81,22 +82,13 @@ std::optional<Decimal> parse_money(std::string_view text, int scale) {
   return units ? std::optional(Decimal(*units, scale)) : std::nullopt;
 }
 
-std::optional<Value> parse_bytea(std::string_view text) {
-  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
-  const auto digit = [](char letter) { return letter <= '9' ? letter - '0' : letter - 'a' + 10; };
-  std::string bytes((text.size() / 2) - 1, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i)
-    bytes[i] = static_cast<char>((digit(text[(2 * i) + 2]) * 16) + digit(text[(2 * i) + 3]));
-  return Value::bytes(bytes);
-}
-
 std::optional<Value> timestamp_of(std::optional<std::int64_t> time_us, const Options& options) {
   if (!time_us) return std::nullopt;
   const std::string& granularity = options.granularity;
   if (granularity == "connect_logical") return Value::timestamp(floor_div(*time_us, 1000));
   const bool is_nanos = granularity.starts_with("nanos");
   if (granularity.contains("iso")) {
-    std::string text = postgres_source::format_utc_timestamp(to_local_us(*time_us, options.zone), 6);
+    std::string text = postgres::format_utc_timestamp(to_local_us(*time_us, options.zone), 6);
     return Value::string(text.replace(text.size() - 1, 1, is_nanos ? "000" : ""));
   }
   std::int64_t count = 0;
@@ -107,7 +99,7 @@ std::optional<Value> timestamp_of(std::optional<std::int64_t> time_us, const Opt
 }  // namespace
 
 std::optional<std::int64_t> parse_instant(std::string_view text, bool has_zone, const datetime::TimeZone& zone) {
-  const auto time_us = postgres_source::parse_timestamp(text);
+  const auto time_us = postgres::parse_timestamp(text);
   if (!time_us || *time_us / 1000 >= max_time_ms) return std::nullopt;
   return has_zone ? *time_us : (zone.to_utc(floor_div(*time_us, 1000)) * 1000) + floor_mod(*time_us, 1000);
 }
@@ -168,22 +160,21 @@ std::optional<Value> RowFormat::parse(const Field& field, std::string_view text)
       if (type != Type::float64 || !(text == "NaN" || text.ends_with("Infinity")))
         return number_of(Decimal::parse(text), field.schema, may_round);
       [[fallthrough]];
-    case Form::floating: {
-      const auto number = serde::parse_double(text);
-      if (!number) return std::nullopt;
-      return type == Type::float32 ? Value::float32(static_cast<float>(*number)) : Value::float64(*number);
-    }
+    case Form::floating:
+      if (type == Type::float32) return whole_number<float>(text).transform(Value::float32);
+      return whole_number<double>(text).transform(Value::float64);
     case Form::money:
       return number_of(parse_money(text, columns_[field.column].modifier), field.schema, may_round);
     case Form::hex:
-      return parse_bytea(text);
+      if (!text.starts_with("\\x")) return std::nullopt;
+      return Value::bytes(postgres::bytes_of_hex(text.substr(2)));
     case Form::date:
-      return integer_of(type, postgres_source::parse_days(text));
+      return integer_of(type, postgres::parse_days(text));
     case Form::time: {
-      const auto time_us = postgres_source::parse_time(text);
+      const auto time_us = postgres::parse_time(text);
       if (!time_us) return std::nullopt;
       const bool is_midnight = text == "24:00:00";
-      return Value::time((is_midnight ? *time_us : floor_mod(*time_us, postgres_source::us_per_day)) / 1000);
+      return Value::time((is_midnight ? *time_us : floor_mod(*time_us, postgres::us_per_day)) / 1000);
     }
     case Form::timestamp:
     case Form::instant:

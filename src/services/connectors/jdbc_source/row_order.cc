@@ -7,7 +7,7 @@
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "http/message.h"
-#include "services/connectors/postgres_source/time_text.h"
+#include "services/connectors/postgres/time_text.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
@@ -15,7 +15,7 @@ namespace {
 
 using datetime::floor_div;
 using datetime::floor_mod;
-using postgres_source::us_per_day;
+using postgres::us_per_day;
 
 constexpr std::int64_t us_per_hour = us_per_day / 24;
 constexpr std::int64_t null_id = INT64_MAX;  // null sorts last

@@ -9,7 +9,8 @@
 #include "foundation/crypto/base64.h"
 #include "foundation/json/json.h"
 #include "services/connect/api/config.h"
-#include "services/connectors/postgres_source/time_text.h"
+#include "services/connectors/postgres/bytea_text.h"
+#include "services/connectors/postgres/time_text.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::postgres_source {
@@ -31,14 +32,6 @@ bool is_one_of(std::string_view name, std::initializer_list<std::string_view> na
 
 std::optional<Value> as_integer(Type type, std::optional<std::int64_t> number, std::int64_t unit = 1) {
   return number ? std::optional(Value::integer(type, datetime::floor_div(*number, unit))) : std::nullopt;
-}
-
-std::string bytes_of_hex(std::string_view digits) {
-  const auto digit = [](char letter) { return letter <= '9' ? letter - '0' : letter - 'a' + 10; };
-  std::string bytes(digits.size() / 2, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i)
-    bytes[i] = static_cast<char>((digit(digits[2 * i]) * 16) + digit(digits[(2 * i) + 1]));
-  return bytes;
 }
 
 // Little-endian, without high zero bytes.
@@ -273,7 +266,7 @@ std::optional<Value> ColumnType::parse_number(std::string_view text) const {
 std::optional<Value> ColumnType::parse_binary(std::string_view text) const {
   if (!take_separator(text, "\\x") || text.size() % 2 != 0) return std::nullopt;
   if (form_ == Form::hex) return Value::string(text);
-  const std::string bytes = bytes_of_hex(text);
+  const std::string bytes = postgres::bytes_of_hex(text);
   if (form_ == Form::bytes) return Value::bytes(bytes);
   const std::string encoded = crypto::encode_base64(bytes);
   return Value::string(form_ == Form::base64 ? encoded : replace_all(replace_all(encoded, "+", "-"), "/", "_"));
@@ -287,16 +280,16 @@ std::optional<Value> ColumnType::parse_temporal(std::string_view text) const {
     if (form_ == Form::date) return Value::integer(type, is_past ? INT32_MIN : INT32_MAX);
     return as_integer(type, is_past ? infinite_past : infinite_future, unit_);
   }
-  if (form_ == Form::date) return as_integer(type, parse_days(text));
-  if (form_ == Form::time) return as_integer(type, parse_time(text), unit_);
-  if (form_ == Form::interval && type != Type::string) return as_integer(type, parse_interval(text));
+  if (form_ == Form::date) return as_integer(type, postgres::parse_days(text));
+  if (form_ == Form::time) return as_integer(type, postgres::parse_time(text), unit_);
+  if (form_ == Form::interval && type != Type::string) return as_integer(type, postgres::parse_interval(text));
   if (form_ == Form::timestamp) {
-    const auto time = parse_timestamp(text);
+    const auto time = postgres::parse_timestamp(text);
     return time >= infinite_future ? std::nullopt : as_integer(type, time, unit_);
   }
-  const auto formatted = form_ == Form::interval     ? full_interval_text(text)
-                         : form_ == Form::zoned_time ? utc_time_text(text)
-                                                     : utc_timestamp_text(text, static_cast<int>(unit_));
+  const auto formatted = form_ == Form::interval     ? postgres::full_interval_text(text)
+                         : form_ == Form::zoned_time ? postgres::utc_time_text(text)
+                                                     : postgres::utc_timestamp_text(text, static_cast<int>(unit_));
   return formatted.transform(Value::string);
 }
 

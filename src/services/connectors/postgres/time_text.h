@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::postgres {
 
 inline constexpr std::int64_t us_per_day = 86'400'000'000;
 
@@ -27,4 +27,4 @@ std::optional<std::string> utc_time_text(std::string_view text);
 std::optional<std::string> utc_timestamp_text(std::string_view text, int digits);
 std::optional<std::string> full_interval_text(std::string_view text);  // P1Y0M3DT4H0M6.78S
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::postgres

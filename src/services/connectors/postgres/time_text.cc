@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/time_text.h"
+#include "services/connectors/postgres/time_text.h"
 
 #include <fmt/core.h>
 
@@ -9,7 +9,7 @@
 #include "services/datetime/calendar.h"
 #include "services/datetime/time_zone.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::postgres {
 namespace {
 
 constexpr std::int64_t us_per_second = 1'000'000;
@@ -142,4 +142,4 @@ std::optional<std::string> full_interval_text(std::string_view text) {
   return text.empty() ? std::optional(full) : std::nullopt;
 }
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::postgres
