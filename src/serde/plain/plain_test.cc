@@ -95,6 +95,7 @@ TEST_CASE("Numbers convert only if they fit") {
   CHECK(read_json("2.5", Type::int32).contains("fraction"));
   CHECK(read_json("1e39", Type::float32).contains("out of range"));
   CHECK(read_json("3.4028235E38", Type::float32) == "3.4028235E38");
+  CHECK(read_json("7.038531E-26", Type::float32) == "7.038531E-26");
   CHECK(read_json("\"NaN\"", Type::float64) == "\"NaN\"");
   CHECK(read_json("1.005", Schema::decimal(5, 2)).contains("does not fit"));
   CHECK(read_json("1000", Schema::decimal(5, 2)).contains("does not fit"));

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <numeric>
 #include <vector>
@@ -67,7 +68,11 @@ Result<Value> to_float(const Value& value, Type target, const CodecOptions& opti
   // Anything below this rounds to a finite float.
   constexpr double float_limit = 0x1.ffffffp127;
   if (std::isfinite(*number) && std::abs(*number) >= float_limit) return out_of_range(target);
-  return Value::float32(static_cast<float>(*number));
+  // A double halfway between two floats may have been rounded there, as 7.038531E-26 is. Its digits decide.
+  const bool is_halfway =
+      std::isfinite(*number) && (std::bit_cast<std::uint64_t>(*number) & 0x1fff'ffff) == 0x1000'0000;
+  const auto by_digits = is_halfway ? whole_number<float>(double_text(*number)) : std::nullopt;
+  return Value::float32(by_digits.value_or(static_cast<float>(*number)));
 }
 
 Result<Value> to_decimal(const Value& value, const Schema& target, const CodecOptions& options) {
