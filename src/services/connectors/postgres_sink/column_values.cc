@@ -11,6 +11,7 @@
 
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
+#include "http/message.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::postgres_sink {
@@ -90,6 +91,22 @@ bool holds_text(const Schema& bytes) {
   const auto type = bytes.parameter(source_type_parameter);
   return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&
          !type->ends_with("BINARY");
+}
+
+// The type whose text a plain string or bytes holds, if it is PostgreSQL's own and needs no length.
+std::optional<std::string> original_type(const Schema& schema, const Options& options) {
+  constexpr std::string_view built_in =
+      "bool,int2,int4,int8,oid,float4,float8,numeric,money,varbit,date,time,timetz,timestamp,timestamptz,interval,uuid,"
+      "json,jsonb,jsonpath,xml,inet,cidr,macaddr,macaddr8,point,line,lseg,box,path,polygon,circle,tsvector,tsquery,"
+      "pg_lsn,int4range,int8range,numrange,daterange,tsrange,tstzrange,int4multirange,int8multirange,nummultirange,"
+      "datemultirange,tsmultirange,tstzmultirange,text,varchar";
+  const bool is_text = schema.type() == Type::string || (schema.type() == Type::bytes && holds_text(schema));
+  if (!options.is_debezium || !is_text || !schema.name().empty()) return std::nullopt;
+  std::string name = http::to_lower(schema.parameter(source_type_parameter).value_or(""));
+  const bool is_array = name.starts_with('_');
+  if (is_array) name.erase(0, 1);
+  if (std::ranges::count(http::split_list(built_in), name) == 0) return std::nullopt;
+  return is_array ? name + "[]" : name;
 }
 
 // Nothing for bits of varying length.
@@ -348,6 +365,7 @@ std::string column_type(const Schema& schema, const Options& options) {
     const auto length = type->form == Form::bits ? fixed_length(schema) : std::nullopt;
     return length ? fmt::format("bit({})", *length) : type->column_type;
   }
+  if (const auto type = original_type(schema, options)) return *type;
   if (is_sql_array(schema, options)) return column_type(schema.element(), options) + "[]";
   switch (schema.type()) {
     case Type::boolean:

@@ -106,7 +106,10 @@ std::string change_sql(const Statement& statement, InsertMode mode) {
 std::string column_definition(const Column& column, const Options& options) {
   const std::string type = column_type(column.schema, options);
   std::string definition = quote_name(column.name) + " " + type;
-  const Target target{type.starts_with("bytea") ? Target::Kind::bytea : Target::Kind::other};
+  const Target target{.kind = type.starts_with("bytea")   ? Target::Kind::bytea
+                              : type.starts_with("jsonb") ? Target::Kind::json
+                                                          : Target::Kind::other,
+                      .is_array = type.ends_with("[]")};
   const Value& preset = column.schema.default_value();
   std::string text;
   if (preset.is_null() || !append_column_text(text, preset, column.schema, target, options) || text.contains('\0'))
