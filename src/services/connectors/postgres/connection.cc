@@ -24,10 +24,11 @@ std::string one_line(std::string_view text) {
 // A failed connection has no SQLSTATE except in its text.
 bool is_refused_login(std::string_view message) {
   const auto has = [&](std::string_view part) { return message.contains(part); };
-  return std::ranges::any_of(std::initializer_list<std::string_view>{" 28P01:", " 28000:", " 3D000:", " 42501:",
-                                                                     " 22023:", "no password supplied", "certificate",
-                                                                     "does not support SSL", "invalid ssl"},
-                             has);
+  return std::ranges::any_of(
+      std::initializer_list<std::string_view>{
+          " 28P01:", " 28000:", " 3D000:", " 42501:", " 22023:", "no password supplied", "certificate",
+          "does not support SSL", "invalid ssl", "alert unknown ca"},
+      has);
 }
 
 }  // namespace

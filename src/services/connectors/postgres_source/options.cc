@@ -217,6 +217,7 @@ Options::Options(Config& config)
       text_types(config, "highwater.text.types"),
       described_columns(config, "column.propagate.source.type"),
       described_types(config, "datatype.propagate.source.type") {
+  connection_options.connect_timeout = std::min(connection_options.connect_timeout, connection_options.silence_limit);
   read_signal_channels(config, *this);
   read_metadata_topics(config, *this);
   check_names(config, *this);

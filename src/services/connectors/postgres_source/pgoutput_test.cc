@@ -3,8 +3,10 @@
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 
+#include <limits>
 #include <random>
 
+#include "services/connectors/postgres/placeholder.h"
 #include "services/connectors/postgres_source/column_type.h"
 #include "services/connectors/postgres_source/position.h"
 
@@ -66,11 +68,50 @@ TEST_CASE("text output becomes Debezium's values") {
   CHECK(parsed_as_json({"int4", -1, true}, "{{1},{2}}") == "refused");
 }
 
-TEST_CASE("any text gives a value of the column's type, null or a refusal") {
+TEST_CASE("extreme values are exact or refused") {
+  CHECK(parsed_as_json({"int4", -1, true}, "[0:0]={1}") == "refused");
+  CHECK(parsed_as_json({"numeric"}, "NaN") == "refused");
+  CHECK(parsed_as_json({"timestamp"}, "294276-12-31 23:59:59") == "refused");
+  CHECK(parsed_as_json({"timestamptz", 0}, "294276-12-31 23:59:59+00") == R"("+294276-12-31T23:59:59Z")");
+  CHECK(parsed_as_json({"timestamptz", 0}, "0044-03-15 12:00:00+00 BC") == R"("-0043-03-15T12:00:00Z")");
+  CHECK(parsed_as_json({"timetz"}, "24:00:00+00") == R"("24:00:00Z")");
+  CHECK(parsed_as_json({"money"}, "-$92,233,720,368,547,758.08") == "-92233720368547758.08");
+  CHECK(parsed_as_json({"hstore"}, R"("a\""=>NULL, "b"=>"NULL")") == R"("{\"a\\\"\":null,\"b\":\"NULL\"}")");
+  const auto parsed = [](const char* type, std::string_view text, const TypeOptions& options = {}) {
+    return ColumnType::find({type}, options).value().parse(text);
+  };
+  CHECK(parsed("float4", "7.038531e-26") == Value::float32(7.038531e-26F));
+  CHECK(parsed("float4", "1e-45") == Value::float32(1e-45F));
+  CHECK(parsed("float8", "5e-324") == Value::float64(5e-324));
+  CHECK(parsed("float8", "-Infinity") == Value::float64(-std::numeric_limits<double>::infinity()));
+  CHECK(!parsed("numeric", "1" + std::string(400, '0'), {.decimal_mode = "double"}));
+  CHECK(parsed("numeric", "-Infinity", {.decimal_mode = "string"}) == Value::string("NEGATIVE_INFINITY"));
+  CHECK(parsed("interval", "P-1MT-0.5S", {.has_text_intervals = true}) == Value::string("P0Y-1M0DT0H0M-0.5S"));
+  CHECK(parsed("interval", "PT5M", {.has_text_intervals = true}) == Value::string("P0Y0M0DT0H5M0S"));
+  CHECK(parsed("bytea", "\\xfbff", {.binary_mode = "base64-url-safe"}) == Value::string("-_8="));
+}
+
+TEST_CASE("every type that can be stored out of line has a placeholder of its schema") {
+  for (const std::string name :
+       {"bool", "int2", "float4", "date", "timestamp", "uuid", "point", "numeric", "hstore", "varbit", "line"}) {
+    for (const std::string mode : {"precise", "double", "string"}) {
+      const TypeOptions options{.decimal_mode = mode, .has_hstore_maps = true, .includes_unknown = true};
+      for (const TypeInfo& info :
+           {TypeInfo{name, -1, true}, TypeInfo{"numeric"}, TypeInfo{"numeric", (900 << 16) + 6}}) {
+        const Schema schema = ColumnType::find(info, options).value().schema();
+        const Value marker = postgres::unavailable_value(schema, postgres::default_placeholder);
+        CHECK(marker.type() == schema.type());
+        if (schema.type() == Type::array) CHECK(marker[0].type() == schema.element().type());
+      }
+    }
+  }
+}
+
+TEST_CASE("any text gives a value of the column's type or a refusal") {
   std::mt19937 random(1);
-  constexpr std::string_view letters = "0123456789999-+:. {}\",\\PTYMSx";
-  for (const char* name :
-       {"date", "time", "timetz", "timestamp", "timestamptz", "interval", "numeric", "bytea", "money"}) {
+  constexpr std::string_view letters = "0123456789999-+:. {}\",\\PTYMSx()=>";
+  for (const char* name : {"date", "time", "timetz", "timestamp", "timestamptz", "interval", "numeric", "bytea",
+                           "money", "hstore", "point"}) {
     for (int round = 0; round < 1000; ++round) {
       std::string text(random() % 30, ' ');
       for (char& letter : text) letter = letters[random() % letters.size()];
