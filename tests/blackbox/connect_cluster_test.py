@@ -3,6 +3,7 @@
 import collections
 import os
 import signal
+import subprocess
 import unittest
 
 from harness import BINARY
@@ -104,7 +105,8 @@ class ClusterTest(unittest.TestCase):
         wait_for_records(self.platform.bootstrap, "t", 1)
 
         def epoch():
-            described = self.platform.tool("transactions", "describe", "--transactional-id", "cluster-source-0").splitlines()
+            described = subprocess.check_output([BINARY, "transactions", "--bootstrap-server", self.platform.bootstrap, "describe",
+                                                 "--transactional-id", "cluster-source-0"], text=True, timeout=PATIENCE).splitlines()
             return int(described[1].split()[described[0].split().index("ProducerEpoch")])
 
         def count(line):

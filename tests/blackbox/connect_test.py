@@ -351,10 +351,10 @@ class StandaloneTest(unittest.TestCase):
             worker.stop()
             os.truncate(offset_file, 50)
             self.assertIn("damaged", "".join(map(str, vars(platform.command("connect", worker.config)).values())))
-            append(connector, "colour=red\n")
+            append(connector, "batch.size=red\n")
             refused = platform.command("connect", worker.config, connector)
             self.assertEqual(refused.returncode, 78)
-            self.assertIn("colour", refused.stderr)
+            self.assertIn("batch.size", refused.stderr)
 
 
 class SecureTest(unittest.TestCase):

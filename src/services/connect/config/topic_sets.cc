@@ -95,7 +95,7 @@ TopicSets route_outbox(const Config& router, const TopicSet& topics) {
 
 TopicSets route(const TransformConfig& step, const TopicSets& before) {
   const std::string_view type = step.transform.type->name;
-  if (!type.ends_with("Router")) return before;
+  if (!type.ends_with("Router") && !type.contains(".ExtractTopic$")) return before;
   TopicSets after = step.predicate.type != nullptr ? before : TopicSets();
   for (const TopicSet& topics : before) {
     if (type.ends_with(".RegexRouter")) {

@@ -73,6 +73,7 @@ TEST_CASE("routers change the topics of a source") {
   CHECK(routed({}, {{"type", package + "TimestampRouter"}, {"topic.format", "${timestamp}"}}) == "*");
   CHECK(routed({}, {{"type", "ByLogicalTableRouter"}, {"topic.regex", "a(.*)"}, {"topic.replacement", "c$1"}}) ==
         "c.in");
+  CHECK(routed({}, {{"type", "ExtractTopic$Key"}}) == "*");
   CHECK(routed({}, {{"type", "EventRouter"}}) == "a.in outbox.event.*");
   CHECK(routed({}, {{"type", "EventRouter"}, {"route.topic.regex", "(?<routedByValue>a)"}}) == "*");
 }

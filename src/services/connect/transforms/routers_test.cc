@@ -1,10 +1,12 @@
-// Debezium's routers.
+// Debezium's routers, and Confluent's transforms that route or drop by content.
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
 
+#include "foundation/base/random.h"
 #include "services/connect/transforms/json_expansion.h"
+#include "services/connect/transforms/json_path.h"
 #include "services/connect/transforms/transform.h"
 
 namespace highwater::connect {
@@ -113,6 +115,76 @@ TEST_CASE("the tables of one logical table share a topic and schemas, but not ke
   CHECK(tombstone.key.schema.name() == "shop.public.all_t.Key");
   Record other{.topic = "other", .key = {Type::int32, Value::int32(1)}};
   CHECK(routed("ByLogicalTableRouter", given, other) == "other 1 null");
+}
+
+TypedValue document() {
+  return {{},
+          serde::json_decoder({})->decode(R"({"n":2,"x":1.5,"s":"a/b","none":null,"list":[{"k":1},{"k":5}]})").value()};
+}
+
+TEST_CASE("a JsonPath condition holds, does not hold, lacks a field, or fails") {
+  const auto outcome = [](std::string_view text) -> std::string {
+    const auto path = JsonPath::parse(text);
+    if (!path) return "refused";
+    const auto match = path->test(document());
+    return !match                           ? "failed"
+           : *match == JsonPath::Match::yes ? "yes"
+           : *match == JsonPath::Match::no  ? "no"
+                                            : "missing";
+  };
+  const std::map<std::string, std::vector<std::string>> cases{
+      {"yes",
+       {"$.s", R"($["list"][1].k)", "$[?(@.n>=2&&@.x<2)]", "$.[?(@.n == 1 || @['s'] == 'a/b' && @.n != 3)]",
+        R"($[?(@.s =~ /A\/./i)])", "$.list[?(@.k in [4, 5])]", "$[?(@.none == null)]",
+        "$[?(@.gone > 1 || !(@.n < 2))]"}},
+      {"no",
+       {"$[?(@.n > 2)]", "$[?(@.s =~ /a/)]", "$[?(@.n nin [1,2])]", "$.list[?(@.k == 2)]", "$[?(@.n == null)]",
+        "$[?(@.gone > 1 && @.x <= 1)]"}},
+      {"missing",
+       {"$.none", "$.n.k", "$.list[2]", "$[?(@.gone != 1)]", "$[?(!@.gone)]", "$[?(@.n == 1 || @.none == 1)]"}},
+      {"failed", {"$[?(@.n == '2')]", "$[?(@.n =~ /2/)]"}},
+      {"refused",
+       {"", "n", "$..k", "$.*", "$.list[-1]", "$.list[0:1]", "$.list.length()", "$[?(@.n = 1)]", "$[?(@.s == 'a)]",
+        "$[?(@.n == @.x)]", "$[?(@.n)].s", "$[?(" + std::string(100, '!') + "@.n)]"}}};
+  for (const auto& [expected, paths] : cases)
+    for (const std::string& path : paths) CHECK_MESSAGE(outcome(path) == expected, path);
+}
+
+TEST_CASE("a damaged JsonPath is refused or evaluated") {
+  const std::string whole = R"($.list[?(!(@['k'] in [1, "a\"", null]) || @.s =~ /a\//i && @[0] <= 1.5)])";
+  Random random(1);
+  int evaluated = 0;
+  for (int round = 0; round < 3000; ++round) {
+    const auto place = [&] { return static_cast<std::size_t>(random.between(0, std::ssize(whole) - 1)); };
+    const std::string start = whole.substr(0, place());
+    if (const auto path = JsonPath::parse(start + whole.substr(place()))) evaluated += path->test(document()) ? 1 : 0;
+  }
+  CHECK(evaluated > 20);
+}
+
+TEST_CASE("Confluent's Filter and ExtractTopic act on a field") {
+  const auto apply = [](std::string_view name, const Properties& given) {
+    Record record = event("c");
+    record.headers.push_back({"to", {Type::string, Value::string("h")}});
+    const std::string result = routed(name, given, record);
+    return result.substr(0, result.find(" {"));
+  };
+  const auto filter = [&](const char* condition, const char* type, const char* if_missing = "fail") {
+    return apply("Filter$Value",
+                 {{"filter.condition", condition}, {"filter.type", type}, {"missing.or.null.behavior", if_missing}});
+  };
+  CHECK(filter("$.after[?(@.shard == 2)]", "include") == "shop.public.t_1");
+  CHECK(filter("$.after[?(@.shard == 2)]", "exclude") == "dropped");
+  CHECK(filter("$.after[?(@.shard == 3)]", "include") == "dropped");
+  CHECK(filter("$.before.id", "include").contains("missing.or.null.behavior"));
+  CHECK(filter("$.before.id", "exclude", "include") == "shop.public.t_1");
+  CHECK(filter("$.before.id", "exclude", "exclude") == "dropped");
+  CHECK(apply("ExtractTopic$Key", {{"field", "id"}}) == "e1");
+  CHECK(apply("ExtractTopic$Value", {{"field", "$.after.aggregatetype"}, {"field.format", "JSON_PATH"}}) == "order");
+  CHECK(apply("ExtractTopic$Header", {{"field", "to"}}) == "h");
+  CHECK(apply("ExtractTopic$Value", {{"field", "gone"}, {"skip.missing.or.null", "true"}}) == "shop.public.t_1");
+  CHECK(apply("ExtractTopic$Value", {{"field", "gone"}}).contains("skip.missing.or.null"));
+  CHECK(apply("ExtractTopic$Value", {}).contains("no string"));
 }
 
 }  // namespace
