@@ -105,14 +105,14 @@ SqlResult<void> deliver_tombstones(kafka::Producer& producer, const std::string&
 }  // namespace
 
 SqlResult<void> write_tombstones(const DeletedKeys& deleted, Clients& clients, const RegistryPtr& registry,
-                                 bool may_read) {
+                                 TombstonePlacement placement) {
   const std::string& topic = deleted.table->topic;
   HW_ASSIGN(const std::vector<InsertedRecord> tombstones, encode_delete(deleted, registry));
   HW_ASSIGN(const ProducerPtr producer, clients.producer_for(topic));
   HW_ASSIGN(const kafka::Partitions partitions, clients.partitions_of(topic));
   if (partitions.empty()) return unavailable(fmt::format("Topic '{}' has no partitions yet.", topic));
   RowSearch search(deleted, registry, static_cast<std::int32_t>(partitions.size()));
-  if (may_read) {
+  if (placement == TombstonePlacement::searched) {
     HW_ASSIGN(const auto found, search.run(clients));
     if (found) return deliver_tombstones(*producer, topic, *found);
   }

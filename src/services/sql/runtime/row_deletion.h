@@ -2,13 +2,20 @@
 // other producers may use another partitioner, another schema id or other white space than INSERT does.
 #pragma once
 
+#include <cstdint>
+
 #include "services/sql/runtime/cluster.h"
 
 namespace highwater::sql {
 
-// Returns when the brokers have all tombstones. With `may_read`, it first samples the topic; if a key there is not as
-// INSERT would write it, it reads the whole topic to find the rows. Otherwise the tombstones go where INSERT writes.
+enum class TombstonePlacement : std::uint8_t {
+  as_insert,
+  // Samples the topic, which needs READ. If a key there is not as INSERT would write it, reads all of it for the rows.
+  searched,
+};
+
+// Returns when the brokers have all tombstones.
 SqlResult<void> write_tombstones(const DeletedKeys& deleted, Clients& clients, const RegistryPtr& registry,
-                                 bool may_read);
+                                 TombstonePlacement placement);
 
 }  // namespace highwater::sql

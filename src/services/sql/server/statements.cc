@@ -35,7 +35,8 @@ SqlResult<Json> delete_rows(Session& session, const Statement& statement) {
   HW_ASSIGN(const SourcePtr table, insert_target(session, statement));
   HW_ASSIGN(const DeletedKeys deleted, evaluate_delete(statement, session.engine().catalog()));
   HW_ASSIGN(const bool may_read, is_granted(require(*session.user, api::AclOperation::read, table->topic)));
-  HW_TRY(write_tombstones(deleted, *session.clients, session.registry, may_read));
+  HW_TRY(write_tombstones(deleted, *session.clients, session.registry,
+                          may_read ? TombstonePlacement::searched : TombstonePlacement::as_insert));
   return Json();
 }
 
