@@ -1,6 +1,7 @@
 """The table sink and the JDBC source against a private PostgreSQL, also behind PgBouncer."""
 
 import json
+import subprocess
 import unittest
 
 from harness import BINARY
@@ -8,8 +9,9 @@ from harness import BINARY
 from connect_api import offsets
 from connector_lab import Lab, with_schema, worker_settings
 from pgbouncer import PGBOUNCER, PgBouncer
-from postgres import PASSWORD, PROGRAMS, USER, Postgres
+from postgres import CLIENT, PASSWORD, PROGRAMS, USER, Postgres
 from services import Platform
+from waiting import PATIENCE
 
 PLACEHOLDER = "__debezium_unavailable_value"
 SESSION_STATE = """SELECT name FROM pg_prepared_statements UNION ALL SELECT locktype FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()
@@ -99,6 +101,9 @@ class Jdbc(unittest.TestCase):
                                                  "connection.url": sink["connection.url"] + "?prepareThreshold=0&connectTimeout=10&useSSL=false"}), {})
         for key in ("timestamp.fields.list", "connection.socketFactory", "jdbc.credentials.provider.class", "dialect.name"):
             self.assertEqual(list(self.lab.errors(sink | {key: "other"})), [key])
+        self.database.run("CREATE TABLE quiet (id int PRIMARY KEY, n int)")
+        self.feed("quiet", [keyed(1, n="private")], **{"trim.sensitive.log": "true", "errors.tolerance": "none"})
+        self.assertIn(": PostgreSQL refused the row (SQLSTATE 22P02).", self.lab.wait_for_failure("quiet"))
         self.feed("plain", [keyed(1, n=1)], **{"connection.sslmode": "require"})
         self.assertIn("does not support SSL", self.lab.wait_for_failure("plain"))
 
@@ -146,6 +151,17 @@ class Jdbc(unittest.TestCase):
                 run(then)
             self.assertEqual(sorted(self.ids(name, 2)), [row["id"] for row in self.database.rows("SELECT id FROM late ORDER BY id")])
             self.lab.delete_all()
+
+    def test_concurrent_writers_lose_no_row_in_any_mode(self):
+        self.database.run("CREATE TABLE raced (id serial, at timestamptz(1) NOT NULL DEFAULT now())")
+        modes = {"raced0": "incrementing", "raced1": "timestamp", "raced2": "timestamp+incrementing"}
+        for name, mode in modes.items():
+            self.poll(name, mode, **{"table.whitelist": "raced", "topic.prefix": f"q-{name}", "timestamp.column.name": "at", "batch.max.rows": 2})
+        script = "\\set pause random(0, 40)\nBEGIN;\n\\sleep :pause ms\nINSERT INTO raced DEFAULT VALUES;\n\\sleep :pause ms\nCOMMIT;\n"
+        subprocess.run([f"{PROGRAMS}/pgbench", "-n", "-c6", "-t40", "--random-seed=1", "-f-", "-h127.0.0.1", f"-p{self.database.port}", f"-U{USER}", "postgres"],
+                       input=script, text=True, env=CLIENT, check=True, capture_output=True, timeout=PATIENCE)
+        for name in modes:
+            self.assertEqual(sorted(self.ids(f"{name}raced", 240)), list(range(1, 241)))
 
     def test_a_transaction_on_another_table_holds_back_no_ids(self):
         self.database.run("CREATE TABLE free (id serial); CREATE TABLE other (id serial); INSERT INTO free DEFAULT VALUES")

@@ -36,7 +36,8 @@ std::vector<ConfigKey> confluent_jdbc_keys() {
       {"date.timezone", unused, unset, "db.timezone never moves a date."},
       {"table.types", unused, unset, "Any table or view is written."},
       {"mssql.use.merge.holdlock", unused, unset, "It is for SQL Server."},
-      refused_key("trim.sensitive.log", "PostgreSQL's errors, which may quote a value, are logged.", "false"),
+      {"trim.sensitive.log", boolean, "false",
+       "Report a refused row without PostgreSQL's message, which may quote it."},
       {"max.retries", unused, unset, "errors.retry.timeout decides."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
   });

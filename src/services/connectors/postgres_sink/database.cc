@@ -218,6 +218,7 @@ TaskResult<Database::Attempt> Database::read_results(std::span<const Step> steps
     const std::string_view state = rows.sql_state();
     // The input functions of some types report a syntax error.
     if (!step.checks_table && (blames_data(state) || (step.change && state == "42601"))) {
+      if (options_->hides_values) error.text = fmt::format("PostgreSQL refused the row (SQLSTATE {})", state);
       tried.outcome.refusal = Refusal{step.change, std::move(error.text)};
       continue;
     }

@@ -28,6 +28,8 @@ void read_keys(Config& config, Options& options) {
   if (mode == "record_header")
     config.reject(mode_key, "keys from headers are not supported; use record_key or record_value");
   options.key_fields = config.list(fields_key);
+  if (options.key_mode == KeyMode::none && !options.key_fields.empty())
+    config.warn(fields_key, fmt::format("has no effect with {}=none", mode_key));
   if (options.key_mode == KeyMode::kafka && options.key_fields.empty())
     options.key_fields = {"__connect_topic", "__connect_partition", "__connect_offset"};
   if (options.key_mode == KeyMode::kafka && options.key_fields.size() != 3)
@@ -54,6 +56,7 @@ Options read_options(Config& config) {
     config.reject("field.exclude.list", "cannot be combined with field.include.list");
   options.placeholder = config.text("unavailable.value.placeholder");
   options.missing_row_timeout = Milliseconds(config.integer("highwater.missing.row.timeout.ms"));
+  options.hides_values = config.flag("trim.sensitive.log");
   options.truncates = config.flag("truncate.enabled");
   options.replaces_null = config.flag("replace.null.with.default");
   options.deletes = config.flag("delete.enabled");

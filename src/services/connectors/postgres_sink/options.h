@@ -27,6 +27,7 @@ struct Options {
   Milliseconds missing_row_timeout{0};
   bool deletes = false;
   bool truncates = false;
+  bool hides_values = false;   // in errors
   bool replaces_null = false;  // with the default of the field's schema
   bool creates_tables = false;
   bool adds_columns = false;

@@ -63,7 +63,7 @@ TEST_CASE("the type of the column decides the text of a value") {
   CHECK(column_text(Value::bytes("\x05"), bits, options, {number}) == "refused");
   const Schema matrix = Schema::array(Schema::array(Type::int32));
   const Value one = Value::array({Value::array({Value::int32(1)})});
-  CHECK(column_text(one, matrix, {}, {.kind = number, .is_array = true}) == "{{1}}");
+  CHECK(column_text(one, matrix, {}, {.kind = number, .is_array = true}) == R"({{"1"}})");
   CHECK(column_text(one, matrix, {}, {.kind = json, .is_array = true}) == R"({"[1]"})");
   CHECK(column_text(Value::array({}), matrix.element(), {}, {json}) == "[]");
   CHECK(column_text(Value::string("{}"), Type::string, {}, {.kind = hstore, .is_array = true}) == "{}");
