@@ -47,10 +47,15 @@ class ReorderingCluster final : public TaskHost {
     const auto topic = std::ranges::find(plan_.graph.topics, table, &TopicSpec::name) - plan_.graph.topics.begin();
     deliver(static_cast<std::size_t>(topic), key.front() % join_partitions, key, row);
   }
-  // Returns false if no record is on its way.
+  // Returns false if no record can be delivered.
   bool deliver_one(std::size_t choice) {
-    if (lanes_.empty()) return false;
-    const auto lane = std::next(lanes_.begin(), static_cast<std::ptrdiff_t>(choice % lanes_.size()));
+    std::vector<decltype(lanes_)::iterator> open;
+    for (auto each = lanes_.begin(); each != lanes_.end(); ++each)
+      if (const auto& [topic, partition, writer] = each->first;
+          writer != delayed_responder || !plan_.graph.topics[topic].name.contains("responses"))
+        open.push_back(each);
+    if (open.empty()) return false;
+    const auto lane = open[choice % open.size()];
     const auto [topic, partition, writer] = lane->first;
     const auto [key, value] = lane->second.front();
     lane->second.pop_front();
@@ -74,6 +79,7 @@ class ReorderingCluster final : public TaskHost {
   std::int64_t wall_clock() override { return 0; }
 
   std::map<std::string, std::string> result;
+  std::optional<std::int32_t> delayed_responder;  // a partition of the right table
 
  private:
   void deliver(std::size_t topic, std::int32_t partition, NullableBytes key, NullableBytes value) {
@@ -109,22 +115,19 @@ TEST_CASE("a row that moves to a missing partner and changes again leaves an inn
   CHECK(cluster.result.empty());
 }
 
-TEST_CASE("a row that returns to a partner that was deleted meanwhile ignores its first response") {
-  for (unsigned seed = 0; seed < 100; ++seed) {
-    CAPTURE(seed);
-    std::mt19937 random(seed);
-    ReorderingCluster cluster(JoinKind::inner);
-    cluster.change("right", "a", "N");
-    cluster.change("left", "1", "a1");
-    cluster.deliver_one(0);  // the response is now on its way, and stays the last choice
-    cluster.change("left", "1", "c1");
-    cluster.change("left", "1", std::nullopt);
-    for (int step = 0; step < 6; ++step) cluster.deliver_one(0);
-    cluster.change("right", "a", std::nullopt);
-    cluster.change("left", "1", "a1");
-    while (cluster.deliver_one(random())) continue;
-    REQUIRE(cluster.result.empty());
-  }
+TEST_CASE("a row that returns to a partner that was deleted meanwhile does not keep its first response") {
+  ReorderingCluster cluster(JoinKind::inner);
+  cluster.change("right", "a", "N");
+  cluster.delayed_responder = 'a' % join_partitions;
+  cluster.change("left", "1", "a1");
+  cluster.change("left", "1", "c1");
+  cluster.change("left", "1", std::nullopt);
+  while (cluster.deliver_one(0)) continue;
+  cluster.change("right", "a", std::nullopt);
+  cluster.change("left", "1", "a1");
+  cluster.delayed_responder.reset();
+  while (cluster.deliver_one(0)) continue;
+  CHECK(cluster.result.empty());
 }
 
 TEST_CASE("a foreign-key join equals its definition however subscriptions and responses are delayed") {
@@ -134,6 +137,7 @@ TEST_CASE("a foreign-key join equals its definition however subscriptions and re
     const JoinKind kind = seed % 4 == 0 ? JoinKind::left : JoinKind::inner;
     ReorderingCluster cluster(kind);
     std::map<std::string, std::string> left, right, expected;
+    if (seed % 2 == 1) cluster.delayed_responder = 'a' % join_partitions;
     for (auto changes = 4 + random() % 12; changes > 0; --changes) {
       const bool is_left = random() % 3 > 0;
       const std::string key(1, is_left ? "112"[random() % 3] : "ab"[random() % 2]);
@@ -143,6 +147,7 @@ TEST_CASE("a foreign-key join equals its definition however subscriptions and re
       cluster.change(is_left ? "left" : "right", key, table.contains(key) ? NullableBytes(table[key]) : std::nullopt);
       while (random() % (2 + seed % 3) > 0) cluster.deliver_one(random());
     }
+    cluster.delayed_responder.reset();
     for (int steps = 0; cluster.deliver_one(random()); ++steps) REQUIRE(steps < 200);
     for (const auto& [key, row] : left) {
       const auto partner = right.find(row.substr(0, 1));
