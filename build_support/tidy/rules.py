@@ -10,7 +10,7 @@ HEAVY_HEADERS = {
     "chrono", "iostream", "sstream", "regex", "filesystem", "thread", "random", "fmt/format.h",
 }
 # The contract headers of io carry move-only callbacks; nobody else's header pays for <functional>.
-FUNCTIONAL_ALLOWED = ("src/engine/", "src/machines/group/", "src/io/", "src/client/", "src/http/", "src/serde/", "src/streams/",
+FUNCTIONAL_ALLOWED = ("src/engine/", "src/machines/group/", "src/io/", "src/client/", "src/http/", "src/object_store/", "src/serde/", "src/streams/",
                       "src/services/")
 
 

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <system_error>
 
 #include "foundation/base/try.h"
 #include "foundation/base/utf8.h"

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <vector>
 
 #include "foundation/base/saved_text.h"
 #include "foundation/base/try.h"
