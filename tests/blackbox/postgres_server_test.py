@@ -75,6 +75,19 @@ class Server(CaptureTest):
             self.wait_for_log("but is working; it waits for transactionid")
         self.assertEqual(self.ids("slow", 1), [1])
 
+    def test_offsets_of_the_first_release_and_of_debezium_continue(self):
+        self.begin("older")
+        for count, members in ((2, {"open_commit": 0, "open_changes": 0}), (3, {"txId": 700, "messageType": "INSERT"})):
+            self.lab.worker.put("/connectors/older/stop")
+            self.wait_for_slot("older", False)
+            lsn = self.offset("older")["lsn"]
+            change = {"partition": {"server": "older"}, "offset": {"lsn": lsn, "lsn_commit": lsn, "lsn_proc": lsn, "ts_usec": 1} | members}
+            self.assertEqual(self.lab.worker.request("PATCH", "/connectors/older/offsets", {"offsets": [change]}).status, 200)
+            self.database.run(f"INSERT INTO older VALUES ({count})")
+            self.lab.worker.put("/connectors/older/resume")
+            self.wait_for_offset("older")
+            self.assertEqual(self.ids("older", count), list(range(1, count + 1)))
+
     def test_a_switchover_continues_if_the_standby_has_the_slot(self):
         self.begin("switched")
         standby = self.back_up()

@@ -29,7 +29,9 @@ class Signals(CaptureTest):
         self.wait_for_offset("added")
         self.listen("added", "public.first,public.added")
         self.lab.wait("the new table", lambda: self.database.rows("SELECT 1 FROM pg_publication_tables WHERE pubname = 'added' AND tablename = 'added'"))
-        self.database.run("CREATE INDEX ON added (word, id); ALTER DATABASE postgres SET enable_sort = off")
+        # In the order of the index, only the fifth chunk reaches the row that waits for the lock.
+        self.database.run("ALTER DATABASE postgres SET enable_sort = off")
+        self.addCleanup(self.database.run, "ALTER DATABASE postgres RESET enable_sort")
         with self.database.transaction("SELECT pg_advisory_xact_lock(1)"):
             gate = {"data-collection": "public.added", "filter": "CASE id WHEN 45 THEN pg_advisory_xact_lock_shared(1)::text = '' ELSE true END"}
             self.signal("added", "execute-snapshot", {"data-collections": ["public.added"], "additional-conditions": [gate]})

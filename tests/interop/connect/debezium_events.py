@@ -29,10 +29,11 @@ COLUMNS = {
     "mood": ("sad", "glad"), "positive": ("1", "2"), "integer[]": ("{1,NULL,3}", "{}"), "text[]": ('{a,"b,\\"c",NULL}', '{""}'),
     "numeric(5,2)[]": ("{1.50}", "{-2.25,3.00}"), "uuid[]": ("{a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11}", "{}"), "date[]": ("{2024-02-29}", "{}"),
     "decimal": ("100", "0.0"), "timestamp(0)": ("infinity", "-infinity"), "timestamptz(0)": ("2024-02-29 13:25:01+02", "infinity"),
-    "tsvector": ("a b", "c"),
+    "tsvector": ("a b", "c"), "hstore": ("a=>1,b=>NULL", ""), "point": ("(1.5,2)", "(0,-1e300)"),
 }
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 300) n)"
 TABLES = f"""
+CREATE EXTENSION hstore;
 CREATE TYPE mood AS ENUM ('sad', 'glad');
 CREATE DOMAIN positive AS integer CHECK (VALUE > 0);
 CREATE TABLE kinds (id int PRIMARY KEY, {", ".join(f'"{kind}" {kind}' for kind in COLUMNS)});
@@ -54,7 +55,9 @@ ALTER TABLE whole ADD added text; INSERT INTO whole VALUES (30, 0, 'a', 'b'); TR
 """
 NAMES = ("defaults", "keyless", "kinds", "toasted", "whole")
 VARIANTS = {"plain": {}, "other": {"decimal.handling.mode": "string", "time.precision.mode": "connect", "tombstones.on.delete": "false",
-                                   "skipped.operations": "none", "column.exclude.list": r"public\.kinds\.(xml|json)"}}
+                                   "interval.handling.mode": "string", "binary.handling.mode": "base64", "provide.transaction.metadata": "true",
+                                   "field.name.adjustment.mode": "avro", "column.mask.with.3.chars": "public.defaults.name",
+                                   "column.truncate.to.2.chars": "public.kinds.text", "skipped.operations": "none", "column.exclude.list": r"public\.kinds\.(xml|json)"}}
 UNWRAP = {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
 VARIANTS |= {"rows": UNWRAP} | {mode.replace("-", "_"): UNWRAP | {
     "transforms.row.delete.tombstone.handling.mode": mode, "transforms.row.add.fields": "op,table,source.db:origin", "transforms.row.add.headers": "op,source.schema"}

@@ -78,6 +78,7 @@ void IncrementalSnapshot::on_queue_change() {
   if (!has_work()) connection_.reset();
   due_ = {};
   has_changed_ = true;
+  context_.report_waiting("");
   context_.request_commit();
 }
 

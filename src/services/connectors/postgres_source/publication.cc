@@ -139,6 +139,16 @@ TaskResult<Publication> create_publication(Connection& connection, const Options
   return Publication{.is_via_root = true};
 }
 
+TaskResult<> add_member(Connection& connection, const CatalogTable& table, const Options& options, const Logger& log) {
+  const TaskResult<> added = connection.execute(fmt::format(
+      "ALTER PUBLICATION {} ADD TABLE ONLY {}", quote_name(options.publication), quoted_name(table.relation)));
+  // The owner may have published the partitions for a user who cannot alter the publication.
+  if (added || added.error().is_retriable() || !table.is_partitioned || table.published_leaves < table.leaves)
+    return added;
+  log.warn("Later partitions of {} will not be published: {}", full_name(table.relation), added.error().text);
+  return {};
+}
+
 // Another connector with the same publication would lose the table's changes in silence.
 TaskResult<> drop_member(Connection& connection, const Relation& table, const Options& options, const Logger& log) {
   const std::string drop =
@@ -165,9 +175,7 @@ TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables,
     for (auto above = table.parent; above; above = tables[*above].parent)
       is_leaving = is_leaving || (tables[*above].is_member && !belongs(tables[*above]));
     const bool is_published = owner_of(table, tables, options).is_published && !is_leaving;
-    if (belongs(table) && !table.is_member && !is_published)
-      HW_TRY(connection.execute(fmt::format("ALTER PUBLICATION {} ADD TABLE ONLY {}", quote_name(options.publication),
-                                            quoted_name(table.relation))));
+    if (belongs(table) && !table.is_member && !is_published) HW_TRY(add_member(connection, table, options, log));
   }
   for (const CatalogTable& table : tables)
     if (table.is_member && !belongs(table)) HW_TRY(drop_member(connection, table.relation, options, log));

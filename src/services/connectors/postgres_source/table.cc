@@ -284,7 +284,7 @@ Value Table::envelope(char operation, Value before, Value after, const Origin& o
   fields[sequence] =
       Value::string(origin.last_commit == 0 ? fmt::format(R"([null,"{}"])", origin.lsn)
                                             : fmt::format(R"(["{}","{}"])", origin.last_commit, origin.lsn));
-  fields[tx_id] = Value::int64(origin.transaction);
+  if (origin.transaction != 0) fields[tx_id] = Value::int64(origin.transaction);
   fields[lsn] = Value::int64(origin.lsn);
 
   Value event = Value::container(Type::structure, envelope_schema_.fields().size());

@@ -27,7 +27,7 @@ struct ColumnInfo {
 struct Origin {
   std::int64_t time_us = 0;
   std::int64_t now_us = 0;
-  std::int64_t transaction = 0;
+  std::int64_t transaction = 0;  // zero in an incremental snapshot
   Lsn lsn = 0;
   Lsn last_commit = 0;        // zero if unknown
   std::string_view snapshot;  // the row's place in one; empty for a change
