@@ -104,9 +104,9 @@ TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connec
 }
 
 TaskResult<std::vector<OpenTransaction>> list_open_transactions(postgres::Connection& connection,
-                                                                bool counts_sequences) {
+                                                                const Options& options) {
   HW_ASSIGN(const postgres::Rows rows,
-            connection.query(fmt::format(transactions_query, reader_mark, counts_sequences)));
+            connection.query(fmt::format(transactions_query, reader_mark, !options.uses_time)));
   std::vector<OpenTransaction> open;
   for (int row = 0; row < rows.size(); ++row) open.push_back({rows.text(row, 0), rows.text(row, 1), rows.flag(row, 2)});
   return open;

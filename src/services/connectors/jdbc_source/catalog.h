@@ -17,9 +17,9 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
 TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connection, const std::string& relation,
                                                     const Options& options);
 
-// Those that can write to this database. With `counts_sequences`, one that took a number which may be meant for the
+// Those that can write to this database. With mode=incrementing, one that took a number which may be meant for the
 // relation counts as its writer.
 TaskResult<std::vector<OpenTransaction>> list_open_transactions(postgres::Connection& connection,
-                                                                bool counts_sequences);
+                                                                const Options& options);
 
 }  // namespace highwater::connect::jdbc_source

@@ -98,10 +98,10 @@ std::optional<Value> timestamp_of(std::optional<std::int64_t> time_us, const Opt
 
 }  // namespace
 
-std::optional<std::int64_t> parse_instant(std::string_view text, bool has_zone, const datetime::TimeZone& zone) {
+std::optional<std::int64_t> parse_instant(std::string_view text, const datetime::TimeZone& zone) {
   const auto time_us = postgres::parse_timestamp(text);
   if (!time_us || *time_us / 1000 >= max_time_ms) return std::nullopt;
-  return has_zone ? *time_us : (zone.to_utc(floor_div(*time_us, 1000)) * 1000) + floor_mod(*time_us, 1000);
+  return (zone.to_utc(floor_div(*time_us, 1000)) * 1000) + floor_mod(*time_us, 1000);
 }
 
 std::int64_t to_local_us(std::int64_t time_us, const datetime::TimeZone& zone) {
@@ -180,7 +180,8 @@ std::optional<Value> RowFormat::parse(const Field& field, std::string_view text)
     case Form::instant:
       break;
   }
-  return timestamp_of(parse_instant(text, field.form == Form::instant, options_->zone), *options_);
+  return timestamp_of(parse_instant(text, field.form == Form::instant ? datetime::TimeZone() : options_->zone),
+                      *options_);
 }
 
 }  // namespace highwater::connect::jdbc_source

@@ -26,8 +26,9 @@ struct ResultColumn {
 
 using Cell = std::optional<std::string_view>;
 
-// The instant of a timestamp's text. `zone` applies unless the type has one. Nothing for the infinities.
-std::optional<std::int64_t> parse_instant(std::string_view text, bool has_zone, const datetime::TimeZone& zone);
+// The instant of a timestamp's text. `zone` is UTC for timestamptz, whose text has an offset. Nothing for the
+// infinities.
+std::optional<std::int64_t> parse_instant(std::string_view text, const datetime::TimeZone& zone);
 std::int64_t to_local_us(std::int64_t time_us, const datetime::TimeZone& zone);
 
 // How a column's text is read.

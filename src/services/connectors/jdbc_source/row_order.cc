@@ -115,7 +115,7 @@ std::string RowOrder::query(const std::string& relation, const Position& from, s
 
 std::optional<Position> RowOrder::position_of(Cell time, Cell id) const {
   Position position;
-  if (time) position.time_us = parse_instant(*time, has_zone_, options_->zone);
+  if (time) position.time_us = parse_instant(*time, has_zone_ ? datetime::TimeZone() : options_->zone);
   if (options_->uses_id) position.id = id ? whole_number<std::int64_t>(*id) : null_id;
   if (position.time_us.has_value() != options_->uses_time || position.id.has_value() != options_->uses_id)
     return std::nullopt;

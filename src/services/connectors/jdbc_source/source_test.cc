@@ -76,7 +76,7 @@ TEST_CASE("a query ends before the times that rows can still get") {
   const std::vector<ResultColumn> columns{{.name = "at", .type = "timestamp", .modifier = 0, .is_required = true}};
   const auto order = RowOrder::find(columns, {"s", "t"}, options);
   const auto ends_at = [&](const char* now, const char* seconds) {
-    return order->query("t", {}, *parse_instant(now, true, {})).contains(seconds);
+    return order->query("t", {}, *parse_instant(now, {})).contains(seconds);
   };
   CHECK(ends_at("2025-01-01 00:00:10.9+00", "'3610.000000 seconds'"));
   // It is 02:30 for the first time.

@@ -114,7 +114,7 @@ TaskResult<std::optional<std::int64_t>> TableReader::safe_bound(postgres::Connec
   const bool by_time = options_->uses_time;
   HW_ASSIGN(const auto bound, by_time ? current_time(connection, batch) : highest_new_id(connection));
   if (!bound) return std::nullopt;
-  HW_ASSIGN(std::vector<OpenTransaction> open, list_open_transactions(connection, !by_time));
+  HW_ASSIGN(std::vector<OpenTransaction> open, list_open_transactions(connection, *options_));
   // One that writes later gets higher ids, but its now() is the time at which it began.
   if (!by_time) std::erase_if(open, [](const OpenTransaction& transaction) { return !transaction.writes; });
   const LateCommits::Verdict verdict = late_commits_.advance(*bound, open, now_ms);
@@ -133,7 +133,7 @@ TaskResult<std::optional<std::int64_t>> TableReader::safe_bound(postgres::Connec
 TaskResult<std::optional<std::int64_t>> TableReader::current_time(postgres::Connection& connection,
                                                                   SourceBatch& batch) {
   HW_ASSIGN(const postgres::Rows rows, connection.query("SELECT now()"));
-  const auto now_us = parse_instant(rows.text(0, 0), true, {});
+  const auto now_us = parse_instant(rows.text(0, 0), {});
   if (!now_us) return fatal("PostgreSQL's now() is no time");
   if (!delivered_.time_us && options_->initial_time_ms) {
     delivered_ = {.time_us = *options_->initial_time_ms < 0 ? *now_us : *options_->initial_time_ms * 1000};
