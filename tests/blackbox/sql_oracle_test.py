@@ -1,0 +1,31 @@
+"""Seeded queries on the live SQL server give PostgreSQL's results. tests/interop/sql/oracle.py runs more, and repeats one."""
+
+import unittest
+
+from harness import BINARY
+
+from postgres import PROGRAMS, Postgres
+from sql_oracle.scenario import Arrival, Scenario
+
+
+@unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+class Oracle(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.database = cls.enterClassContext(Postgres())
+
+    def check(self, scenario: Scenario) -> None:
+        outcome = scenario.run(BINARY, self.database)
+        if outcome.failures:
+            self.fail("\n".join(outcome.failures))
+        self.assertLess(outcome.empty_results, outcome.queries / 5)
+
+    def test_old_records_and_more_after_a_pause(self) -> None:
+        self.check(Scenario(1, Arrival.PAUSED))
+
+    def test_partitions_that_are_days_apart(self) -> None:
+        self.check(Scenario(1, Arrival.SKEWED))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,121 @@
+"""Sources, their records, and queries in both dialects."""
+
+import enum
+import json
+from dataclasses import dataclass, field
+
+from keyed_records import Record, murmur2
+
+SECOND, MINUTE, HOUR, DAY = 1000, 60_000, 3_600_000, 86_400_000
+START = 1_700_006_400_000
+# Markers are records after the data, whose labels sort after all others. They pass every query, and so show how far it has come.
+MARKER, LAST_MARKER = "~", "~~"
+
+Scalar = str | int | float | bool | None
+
+
+class Type(enum.Enum):
+    STRING = "STRING", "text"
+    BOOLEAN = "BOOLEAN", "boolean"
+    INT = "INT", "integer"
+    BIGINT = "BIGINT", "bigint"
+    DOUBLE = "DOUBLE", "float8"
+    DECIMAL = "DECIMAL(14, 2)", "numeric(14, 2)"
+
+    def __init__(self, sql: str, batch: str) -> None:
+        self.sql, self.batch = sql, batch
+
+
+class Order(enum.IntEnum):
+    """What a reader can rely on. Short grace periods drop nothing only if records come in time order."""
+
+    NONE = 0
+    PARTITION = 1  # each partition is in time order
+    ALL = 2  # also, when a record can be read, so can all older ones of all inputs
+
+
+@dataclass(frozen=True)
+class Column:
+    name: str
+    type: Type
+    is_label: bool = False  # a string to group and join by. A marker has its key in all labels
+    is_exact: bool = True  # false if the order of the records decides the last digits
+
+
+@dataclass(kw_only=True, eq=False)
+class Relation:
+    """A stream or table with a topic of its name. In PostgreSQL it is a table, where a stream also has its time in `ts`."""
+
+    name: str
+    is_table: bool
+    columns: list[Column]  # the key comes first, and begins with a label
+    partitions: int
+    key_width: int = 1
+    order: Order = Order.NONE
+
+    @property
+    def kind(self) -> str:
+        return "TABLE" if self.is_table else "STREAM"
+
+
+@dataclass(kw_only=True, eq=False)
+class Source(Relation):
+    has_time_column: bool = False
+    is_constant: bool = False  # a table that is written first, with the oldest rows: a join finds the same ones at any time
+
+    @property
+    def statement(self) -> str:
+        columns = [f"{column.name} {column.type.sql}" for column in self.columns] + ["t BIGINT"] * self.has_time_column
+        columns[0] += " PRIMARY KEY" if self.is_table else " KEY"
+        time = ", TIMESTAMP='t'" if self.has_time_column else ""
+        return (f"CREATE {self.kind} {self.name} ({', '.join(columns)}) "
+                f"WITH (KAFKA_TOPIC='{self.name}', VALUE_FORMAT='JSON', PARTITIONS={self.partitions}{time});")
+
+    def partition_of(self, key: str) -> int:
+        return murmur2(key.encode()) % self.partitions
+
+
+@dataclass(kw_only=True, eq=False)
+class Query(Relation):
+    select: str  # with EMIT
+    batch: str  # PostgreSQL's SELECT
+    inputs: list[Relation]
+    window: str = ""  # TUMBLING, HOPPING or SESSION. Its bounds are the two columns after the key
+    is_final: bool = False
+    properties: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def statement(self) -> str:
+        key_format = "KAFKA" if self.key_width == 1 else "JSON"
+        return f"CREATE {self.kind} {self.name} WITH (KAFKA_TOPIC='{self.name}', KEY_FORMAT='{key_format}') AS {self.select};"
+
+    def lineage(self) -> list["Query"]:
+        """The queries that it needs, and then itself."""
+        needed = (each for read in self.inputs if isinstance(read, Query) for each in read.lineage())
+        return [*dict.fromkeys(needed), self]
+
+
+@dataclass(frozen=True)
+class Row:
+    source: Source
+    partition: int
+    key: str | None
+    time: int
+    values: dict[str, Scalar] | None
+
+    def record(self) -> Record:
+        key = None if self.key is None else self.key.encode()
+        if self.values is None:
+            return Record(key, None, self.time)
+        if self.source.has_time_column:
+            return Record(key, json.dumps(self.values | {"t": self.time}).encode(), START)
+        return Record(key, json.dumps(self.values).encode(), self.time)
+
+
+def markers(sources: list[Source], keys: list[str], time: int) -> list[Row]:
+    """Tables come first, so that the streams find them. Streams get theirs twice, because the second closes the first's windows."""
+    def rows(of_tables: bool, at: int) -> list[Row]:
+        return [Row(source, source.partition_of(key), key, at, {column.name: key for column in source.columns[1:] if column.is_label})
+                for source in sources if source.is_table == of_tables for key in keys]
+
+    return rows(True, time) + rows(False, time + SECOND) + rows(False, time + 2 * DAY)
