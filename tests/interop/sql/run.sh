@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh [FOLDER]: the SQL server with published clients, under crashes, on Apache's brokers, and on a folder of REST cases.
+# run.sh [FOLDER]: the SQL server with published clients, against PostgreSQL, under crashes, on Apache's brokers, and on a folder of REST cases.
 set -euo pipefail
 cases=${1:+$(realpath "$1")}
 cd "$(dirname "$0")/../../.."
@@ -12,6 +12,12 @@ if [ ! -e build/interop/sql/complete ]; then
   touch build/interop/sql/complete
 fi
 $python tests/interop/sql/python_clients.py
+if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
+  $python tests/interop/sql/oracle.py --seeds 20
+  $python tests/interop/sql/package_index.py
+else
+  echo "NOT RUN: the comparisons with PostgreSQL, which need Debian's postgresql"
+fi
 $python tests/interop/sql/join_crashes.py
 if jars=$(tests/support/apache/jars.sh); then
   $python tests/interop/sql/join_crashes.py --jars "$jars"

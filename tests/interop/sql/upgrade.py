@@ -1,0 +1,88 @@
+"""An earlier release starts seeded queries, and stops with unread records in their repartition topics. This release continues with
+its broker's data and its state directory. The results must equal PostgreSQL's."""
+
+import argparse
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+from postgres import Postgres  # noqa: E402
+from services import Platform  # noqa: E402
+from sql_oracle.deployment import BROKER, Deployment  # noqa: E402
+from sql_oracle.model import Query  # noqa: E402
+from sql_oracle.queries import Alignment  # noqa: E402
+from sql_oracle.scenario import LONG_SESSIONS, Arrival, Scenario, split  # noqa: E402
+from sql_oracle.topics import Topics  # noqa: E402
+from waiting import PATIENCE, until  # noqa: E402
+
+# Every fetch takes this long, so a query commits its sources well before it reads its repartition topics.
+SLOW_FETCHES = {"ksql.streams.consumer.fetch.min.bytes": 4_000_000, "ksql.streams.consumer.fetch.max.wait.ms": 15_000}
+
+
+def stop_server(deployment: Deployment) -> None:
+    server = deployment.servers.pop()
+    assert server.stop() == 0, server.output
+
+
+def with_unread_repartitions(deployment: Deployment) -> list[Query]:
+    return [query for query, lags in deployment.unread().items() if any(topic.endswith("-repartition") for topic, _ in lags)]
+
+
+def replace_broker(deployment: Deployment, binary: str) -> None:
+    platform = deployment.platform
+    deployment.topics.speaker.close()
+    assert platform.node.stop() == 0
+    platform.binary = platform.node.binary = str(Path(binary).resolve())
+    platform.start_broker()
+    deployment.topics = Topics(platform.node.port)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("old", type=Path, help="the folder with the earlier release's highwater and highwater-services")
+    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--seed", type=int, default=0)
+    options = parser.parse_args()
+    # Earlier releases do not align the tasks before a repartition, so windows after one get long grace periods.
+    scenario = Scenario(options.seed, Arrival.BACKLOG, count=50, alignment=Alignment.NONE)
+    first, second, third = split(scenario.rows, 3)
+    with Postgres() as database, Platform(str(options.old / "highwater"), BROKER) as platform:
+        deployment = scenario.deploy(platform)
+        deployment.start_server(LONG_SESSIONS)
+        deployment.create_sources()
+        deployment.topics.write(first)
+        deployment.create_queries()
+        deployment.settle()
+        stop_server(deployment)
+
+        deployment.topics.write(second)
+        deployment.start_server(LONG_SESSIONS | SLOW_FETCHES)
+
+        def is_midway() -> bool:
+            behind = with_unread_repartitions(deployment)
+            return sum(bool(query.window) for query in behind) >= 3 and sum(len(query.inputs) > 1 for query in behind) >= 3
+
+        until(PATIENCE, "unread repartition records of windows and joins", is_midway)
+        stop_server(deployment)
+        behind = with_unread_repartitions(deployment)
+        assert is_midway()
+        databases = {path: path.read_text() for path in deployment.state_directory(0).glob("*/*/IDENTITY")}
+
+        replace_broker(deployment, options.binary)
+        deployment.topics.write(third + deployment.markers)
+        deployment.start_server(LONG_SESSIONS)
+        deployment.open_push_queries()
+        outcome = scenario.conclude(deployment, database)
+        assert databases and all(path.read_text() == identity for path, identity in databases.items()), "a store was rebuilt"
+        complaints = [(each["id"], each["queryErrors"], each["queryWarnings"]) for each in deployment.descriptions().values()
+                      if each["queryErrors"] or each["queryWarnings"]]
+        assert not complaints, complaints
+    print(*outcome.failures, f"{'FAIL' if outcome.failures else 'PASS'}: {len(outcome.failures)} of {outcome.queries} queries differ from PostgreSQL; "
+          f"{len(databases)} databases kept; {len(behind)} queries had unread repartition records, {sum(bool(each.window) for each in behind)} "
+          f"of them with a window and {sum(len(each.inputs) > 1 for each in behind)} with a join", sep="\n")
+    return int(bool(outcome.failures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
