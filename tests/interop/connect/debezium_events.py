@@ -57,7 +57,9 @@ NAMES = ("defaults", "keyless", "kinds", "toasted", "whole")
 VARIANTS = {"plain": {}, "other": {"decimal.handling.mode": "string", "time.precision.mode": "connect", "tombstones.on.delete": "false",
                                    "interval.handling.mode": "string", "binary.handling.mode": "base64", "provide.transaction.metadata": "true",
                                    "field.name.adjustment.mode": "avro", "column.mask.with.3.chars": "public.defaults.name",
-                                   "column.truncate.to.2.chars": "public.kinds.text", "skipped.operations": "none", "column.exclude.list": r"public\.kinds\.(xml|json)"}}
+                                   "column.truncate.to.2.chars": "public.kinds.text", "skipped.operations": "none",
+                                   # In base64, Debezium has null for an unchanged bytea, where we have the placeholder.
+                                   "column.exclude.list": r"public\.kinds\.(xml|json),public\.toasted\.raw"}}
 UNWRAP = {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
 VARIANTS |= {"rows": UNWRAP} | {mode.replace("-", "_"): UNWRAP | {
     "transforms.row.delete.tombstone.handling.mode": mode, "transforms.row.add.fields": "op,table,source.db:origin", "transforms.row.add.headers": "op,source.schema"}
