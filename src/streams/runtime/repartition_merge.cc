@@ -138,7 +138,7 @@ std::optional<std::int64_t> RepartitionMerge::deadline() const {
   return std::max(awaited_since_, lanes_[*awaited_].heard_at) + options_.timeout_ms;
 }
 
-std::vector<std::int32_t> RepartitionMerge::expire(std::int64_t now, bool is_at_end) {
+std::vector<std::int32_t> RepartitionMerge::expire(std::int64_t now, std::int64_t end) {
   if (held_until_ && *held_until_ <= now) held_until_.reset();
   const std::size_t needed = lowest();
   if (const Lane& lane = lanes_[needed]; !lane.is_awaited() || !lane.queue.empty() || lane.has_unread) {
@@ -146,7 +146,7 @@ std::vector<std::int32_t> RepartitionMerge::expire(std::int64_t now, bool is_at_
     return {};
   }
   if (std::exchange(awaited_, needed) != needed) awaited_since_ = now;
-  if (!is_at_end || now < deadline()) return {};
+  if (read_ < end || now < deadline()) return {};
   // All at once: a dead server has many writers.
   std::vector<std::int32_t> expired;
   for (std::size_t index = 1; index < lanes_.size(); ++index) {

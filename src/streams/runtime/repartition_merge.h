@@ -3,6 +3,7 @@
 // send a lower one. Writers never wait: if a lane's records do not fit in memory, they are read again later. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -39,8 +40,9 @@ class RepartitionMerge {
   void pop();
   // Without a front: the lowest time that a writer that is behind may still send.
   std::optional<std::int64_t> awaited_time() const;
-  // Call it regularly. Returns the writers that have been silent for too long and are no longer waited for.
-  std::vector<std::int32_t> expire(std::int64_t now, bool is_at_end);
+  // Call it regularly. Returns the writers that have been silent for too long and are no longer waited for. None
+  // counts as silent until the partition is read to its `end`.
+  std::vector<std::int32_t> expire(std::int64_t now, std::int64_t end);
   std::optional<std::int64_t> deadline() const;
   // After a pause, in which nothing was read.
   void restart_timeout() { awaited_.reset(); }

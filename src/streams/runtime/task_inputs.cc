@@ -102,7 +102,7 @@ WatermarkSchedule::Progress TaskInputs::progress(Task& task) {
     const std::int64_t position = input.position();
     progress.offsets += position + input.fetched;
     progress.has_backlog = progress.has_backlog || (input.merge && input.merge->has_writer_behind()) ||
-                           std::max(input.end, input.fetched + input.lag) - position >= min_backlog;
+                           input.known_end() - position >= min_backlog;
   }
   progress.has_input = progress.has_backlog || time != max_time;
   return progress;

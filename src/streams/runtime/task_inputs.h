@@ -4,6 +4,7 @@
 
 #include <highwater/streams/application.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -39,7 +40,8 @@ struct TaskInput {
     return queue.empty() ? fetched : queue.front().offset;
   }
   std::size_t bytes() const { return merge ? merge->bytes() : queue.bytes(); }
-  bool has_unfetched() const { return fetched < end || lag > 0; }
+  std::int64_t known_end() const { return std::max(end, fetched + lag); }
+  bool has_unfetched() const { return fetched < known_end(); }
   void set_fetched(std::int64_t offset) {
     fetched = offset;
     if (merge) merge->advance(offset);

@@ -34,7 +34,7 @@ class OrderedLog {
   }
   std::string drain(RepartitionMerge& merge, std::int64_t now) {
     fetch(merge, SIZE_MAX, SIZE_MAX, now);
-    expired = merge.expire(now, true);
+    expired = merge.expire(now, end());
     std::string values;
     for (; merge.front() != nullptr; merge.pop()) values.append(*merge.front()->value).append(";");
     return values;
@@ -105,7 +105,7 @@ TEST_CASE("the silent writers of a dead server delay a merge once, and are await
   CHECK(log.drain(merge, 10) == "5;");
   CHECK(log.drain(merge, 20) == "");
   CHECK(merge.deadline() == 120);
-  CHECK(merge.expire(500, false).empty());
+  CHECK(merge.expire(500, log.end() + 1).empty());
   CHECK(log.drain(merge, 500) == "6;9;");
   CHECK(log.expired == std::vector{1, 2});
   CHECK(log.drain(merge, 510) == "");

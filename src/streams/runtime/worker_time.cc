@@ -123,7 +123,7 @@ void Worker::serve_merges() {
     TaskInput& input = *entry.second;
     if (!input.merge || is_paused_) continue;
     const std::optional<std::int64_t> before = input.merge->deadline();
-    const std::vector<std::int32_t> silent = input.merge->expire(now, !input.has_unfetched());
+    const std::vector<std::int32_t> silent = input.merge->expire(now, input.known_end());
     if (!silent.empty())
       instance_.warn(fmt::format("{}-{} has got nothing from the task of partition {} for {} ms. {}", partition.topic,
                                  partition.index, fmt::join(silent, ", "), settings_.order_timeout_ms, late_hint));
