@@ -40,6 +40,9 @@ SQL = {
                  "WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 1 SECOND) GROUP BY k EMIT FINAL",
     "join": "STREAM {} AS SELECT x.k, x.auction a, price b, seller c FROM bids x JOIN auctions y "
             "WITHIN 10 SECONDS GRACE PERIOD 1 SECOND ON x.k = y.k",
+    # With this grace period, a release that does not keep event time across tasks finds all rows too.
+    "repartition": "STREAM {} AS SELECT x.auction k, AS_VALUE(x.auction) a, price b, seller c FROM bids x JOIN auctions y "
+                   "WITHIN 10 SECONDS GRACE PERIOD 1 HOUR ON x.auction = y.auction",
 }
 FLINK = {
     "filter": "SELECT auction, price, ts FROM bids WHERE price > 9000",
@@ -79,7 +82,7 @@ class Bench:
     def __init__(self, platform: Platform, options: argparse.Namespace) -> None:
         self.platform, self.options, self.folder = platform, options, Path(platform.folder)
         self.expected = generate(self.folder, options.bids)
-        self.expected["state"] = self.expected["join"]
+        self.expected["state"] = self.expected["repartition"] = self.expected["join"]
         self.connection = Connection(platform.node.port)
         for topic in COLUMNS:
             self.create(topic)
@@ -132,6 +135,13 @@ class Bench:
         yield [server.process.pid]
         server.kill()
 
+    def baseline(self, job: str, output: str) -> Iterator[list[int]]:
+        binary, self.platform.binary = self.platform.binary, self.options.baseline
+        try:
+            yield from self.sql(job, output)
+        finally:
+            self.platform.binary = binary
+
     def flink(self, job: str, output: str) -> Iterator[list[int]]:
         kafka = f"'connector'='kafka', 'format'='json', 'properties.bootstrap.servers'='{self.platform.bootstrap}'"
         settings = {"parallelism.default": "1", "pipeline.object-reuse": "true",
@@ -167,13 +177,13 @@ class Bench:
         with contextlib.contextmanager(getattr(self, engine))(job, output) as pids:
             skipped, before = self.await_results(output, len(expected) // 3, pids)
             _, after = self.await_results(output, len(expected), pids)
-            if engine in ("library", "sql"):
+            if engine in ("library", "sql", "baseline"):
                 time.sleep(1.5)
                 skipped, before, after = 0, 0, sum(map(cpu_seconds, pids))
             memory = sum(int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) for pid in pids) / 1024
         rows = sorted((row["A"], row["B"], row["C"]) for row in map(json.loads, self.kcat("-Ce", "-t", output).splitlines()))
         assert rows == expected, f"{output} differs from the batch computation"
-        inputs = self.options.bids * (16 / 15 if job in ("join", "state") else 1)
+        inputs = self.options.bids * (16 / 15 if job in ("join", "repartition", "state") else 1)
         is_measurable = after - before >= 0.1 and skipped < 0.7 * len(expected)
         return inputs * (1 - skipped / len(expected)) / (after - before) if is_measurable else float("nan"), memory
 
@@ -182,10 +192,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", default="build/release/bin/highwater")
     parser.add_argument("--program", default="build/release/bin/streams_jobs")
+    parser.add_argument("--baseline", help="the highwater program of another build, whose SQL server is then a peer")
     parser.add_argument("--flink", help="a script with the commands 'start PORT', 'sql FILE' and 'stop', and pid files in $PEERS_DIR/flink/run")
     parser.add_argument("--flink-state", choices=["rocksdb", "hashmap"], default="rocksdb")
     parser.add_argument("--engines", nargs="+", default=["library", "sql", "kafka_streams", "flink"])
-    parser.add_argument("--jobs", nargs="+", default=[*SQL, "state"], help="state: the library's join without expiry, with a small cache")
+    parser.add_argument("--jobs", nargs="+", default=[*SQL, "state"], help="repartition: SQL's join on a value column; state: the library's join without expiry, with a small cache")
     parser.add_argument("--bids", type=int, default=1_500_000, help="a rate of nan needs more")
     parser.add_argument("--timeout", type=int, default=600)
     options = parser.parse_args()
@@ -193,21 +204,24 @@ def main() -> None:
     if "flink" in options.engines and not options.flink:
         print("NOT RUN: Flink (pass --flink)")
         options.engines.remove("flink")
+    if options.baseline:
+        options.engines.append("baseline")
+    engines_of = {"state": ["library"], "repartition": [name for name in options.engines if name in ("sql", "baseline")]}
     with Platform(options.binary) as platform:
         bench = Bench(platform, options)
         for job in options.jobs:
             ours = {}
-            for engine in ["library"] if job == "state" else options.engines:
+            for engine in engines_of.get(job, options.engines):
                 rate, memory = bench.measure(engine, job)
                 notes = ""
                 if engine in ("library", "sql"):
                     ours[engine] = rate, memory
                 else:
-                    notes = "".join(f"; {name} {own[0] / rate:.1f}x in {own[1] / memory:.2f} of the memory" for name, own in ours.items())
+                    notes = "".join(f"; {name} {own[0] / rate:.2f}x in {own[1] / memory:.2f} of the memory" for name, own in ours.items())
                 if job == "state":
                     logged = sum(path.stat().st_size for path in bench.folder.glob("data/library-state-*-changelog-*/*.log"))
                     notes = f"; the state is {logged / STATE_CACHE:.1f} times the cache"
-                print(f"{job:10}{engine:14}{rate:12,.0f} records/CPU s {memory:6.0f} MiB, results equal{notes}", flush=True)
+                print(f"{job:12}{engine:14}{rate:12,.0f} records/CPU s {memory:6.0f} MiB, results equal{notes}", flush=True)
 
 
 if __name__ == "__main__":
