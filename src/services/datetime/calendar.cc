@@ -85,7 +85,9 @@ std::optional<std::int64_t> parse_iso_timestamp(std::string_view text) {
   if (separator == std::string_view::npos || separator + 1 == text.size()) return *days * ms_per_day;
   text.remove_prefix(separator + 1);
   const std::string_view time_text = text.substr(0, text.find_first_of("Z+-"));
-  const auto time = parse_iso_time(time_text);
+  // 24:00 is the end of the day.
+  const bool is_end = time_text.starts_with("24") && parse_iso_time(fmt::format("00{}", time_text.substr(2))) == 0;
+  const auto time = is_end ? std::optional(ms_per_day) : parse_iso_time(time_text);
   text.remove_prefix(time_text.size());
   const auto offset = text.empty() ? std::optional(0) : take_utc_offset(text);
   if (!time || !offset || !text.empty()) return std::nullopt;
