@@ -39,6 +39,17 @@ class Pull(ResultsTest):
             self.assertEqual(self.result("SELECT * FROM placed ORDER BY v, w DESC;", server=server), by_v)
             self.assertEqual(self.result("SELECT k FROM placed ORDER BY v + 1, w DESC LIMIT 7;", server=server), [row[:1] for row in by_v[:7]])
 
+    def test_a_server_without_memory_for_its_first_rows_sends_them_all(self):
+        servers = [self.start(), self.start({"highwater.sql.push.max.state.bytes": 1})]
+        query = self.create(table("spread", 2, "SOURCE TABLE"))
+        eventually("shared tasks", lambda: all(self.explain(query, server)["tasksMetadata"] for server in servers))
+        for partition in range(2):
+            self.write("spread", partition, *[(str(n), {"v": n}, 0) for n in range(partition, 20, 2)])
+        eventually("the first rows", lambda: self.result("SELECT v FROM spread ORDER BY v DESC LIMIT 6;") == [[n] for n in range(19, 13, -1)])
+        refused = servers[1].post("/query", {"ksql": "SELECT v FROM spread ORDER BY v;"})
+        self.assertEqual(refused.status, 400)
+        self.assertIn("highwater.sql.push.max.state.bytes", refused.text)
+
     def test_order_by_on_a_stream(self):
         self.start({"highwater.sql.push.max.state.bytes": 20_000})
         self.ksql(stream("sorted") + stream("large"))

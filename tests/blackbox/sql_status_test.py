@@ -27,9 +27,20 @@ class Status(ResultsTest):
         self.insert("members", [("a", 1), ("b", 1), ("a", 2)])
         self.assert_rows("SELECT * FROM of_table;", [[1, 1], [2, 1]])
 
+    def test_a_queries_file_gets_the_same_default_and_is_not_changed_by_it(self):
+        path = Path(self.folder, "queries.sql")
+        path.write_text(table("filed") + TOTALS.format("filed_n", "filed"))
+        for creates in (True, False):
+            headless = self.start({"ksql.queries.file": path})
+            self.assertEqual((headless.stop(), "Created query" in headless.output), (0, creates))
+        self.sql = self.start()
+        [query] = self.ksql("SHOW QUERIES EXTENDED;")[0]["queryDescriptions"]
+        self.assertEqual(query["processingGuarantee"], "exactly_once_v2")
+
     def test_all_servers_report_the_error_of_one(self):
         blocked = Path(self.folder, "blocked")
-        servers = [self.start(), self.start({"ksql.streams.state.dir": blocked, "ksql.query.retry.backoff.initial.ms": 600_000})]
+        servers = [self.start(), self.start({"ksql.streams.state.dir": blocked, "ksql.query.retry.backoff.initial.ms": 600_000,
+                                             "ksql.streams.consumer.session.timeout.ms": 120_000})]
         hosts = [server.url.removeprefix("http://") for server in servers]
         blocked.write_text("a file in place of the directory")
         query = self.create(stream("seen") + TOTALS.format("seen_n", "seen"))
