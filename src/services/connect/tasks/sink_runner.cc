@@ -30,7 +30,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
   TaskResult<> discard(const Record& record, std::string_view reason) override {
-    HW_TRY(skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}, true));
+    HW_TRY(
+        skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}, Skipping::always));
     return dead_letters_.flush();
   }
 
@@ -396,7 +397,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return dead_letters_.flush();
   }
 
-  TaskResult<> skip(const kafka::Received& record, const RecordError& error, bool is_tolerated = false) {
+  TaskResult<> skip(const kafka::Received& record, const RecordError& error,
+                    Skipping skipping = Skipping::by_tolerance) {
     const std::string place =
         fmt::format("topic {}, partition {}, offset {}", record.topic, record.partition, record.offset);
     if (dead_letters_.is_enabled()) {
@@ -408,7 +410,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     return tolerate(fmt::format("Bad record at {}: {}", place, error.describe()),
                     fmt::format("key: {}, value: {}", record.key.value_or("null").substr(0, 1000),
                                 record.value.value_or("null").substr(0, 4000)),
-                    is_tolerated);
+                    skipping);
   }
 
   // -- Offsets --

@@ -301,9 +301,9 @@ void TaskRunner::publish_status() {
   environment_.on_status_change(spec_.id);
 }
 
-TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view content, bool is_tolerated) {
+TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view content, Skipping skipping) {
   const Config& common = config().common;
-  const bool skips = is_tolerated || common.text("errors.tolerance") == "all";
+  const bool skips = skipping == Skipping::always || common.text("errors.tolerance") == "all";
   if (common.flag("errors.log.enable")) {
     const bool quotes = common.flag("errors.log.include.messages") && !content.empty();
     log_.error("{}{}{}", text, quotes ? "; " : "", quotes ? printable(content) : "");

@@ -110,8 +110,10 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void report_kafka_trouble(std::string_view reason) { set_obstacle(kafka_trouble_, reason); }
   // Logs something that does not stop the task, and shows it as the last error.
   void warn(std::string_view text);
-  // Applies errors.tolerance, unless `is_tolerated`. `text` says which record is bad and why; `content` quotes it.
-  TaskResult<> tolerate(const std::string& text, std::string_view content = {}, bool is_tolerated = false);
+  enum class Skipping : std::uint8_t { by_tolerance, always };
+  // Applies errors.tolerance. `text` says which record is bad and why; `content` quotes it.
+  TaskResult<> tolerate(const std::string& text, std::string_view content = {},
+                        Skipping skipping = Skipping::by_tolerance);
   void track_topic(const std::string& topic);
 
   const ConnectorConfig& config() const { return *spec_.config; }

@@ -94,11 +94,11 @@ Result<Value> value_of(const Json& json, const Schema& schema, std::size_t& valu
 
 }  // namespace
 
-Result<TypedValue> expand_json(std::string_view text, const std::string& name, bool keeps_nulls) {
+Result<TypedValue> expand_json(std::string_view text, const std::string& name, JsonNulls nulls) {
   HW_ASSIGN(const Json json, Json::parse(text, {.max_depth = max_depth, .max_values = max_values}));
   Shape shape;
   HW_TRY(merge(shape, json));
-  HW_ASSIGN(const Schema schema, schema_of(shape, name, keeps_nulls));
+  HW_ASSIGN(const Schema schema, schema_of(shape, name, nulls == JsonNulls::as_bytes));
   if (!serde::is_container(schema.type())) return failure("it is neither an object nor an array with values");
   std::size_t values = 0;
   HW_ASSIGN(Value value, value_of(json, schema, values));

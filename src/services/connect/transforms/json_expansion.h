@@ -1,6 +1,7 @@
 // A JSON object or array as a value with a schema that is derived from it, as in Debezium's outbox router. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -8,9 +9,11 @@
 
 namespace highwater::connect {
 
+enum class JsonNulls : std::uint8_t { omit, as_bytes };
+
 // Objects become structs, named `name` and then by their path. Every type is optional. A member that is an empty array
-// has no type and is left out; so is a null, unless `keeps_nulls` makes it bytes. Fails for an array of several types,
+// has no type and is left out; so is a null, unless `nulls` makes it bytes. Fails for an array of several types,
 // an integer beyond 64 bits, and a result of more than a million values.
-Result<TypedValue> expand_json(std::string_view text, const std::string& name, bool keeps_nulls);
+Result<TypedValue> expand_json(std::string_view text, const std::string& name, JsonNulls nulls);
 
 }  // namespace highwater::connect

@@ -132,8 +132,9 @@ class EventRouter final : public FieldTransform {
   // As in Debezium, a payload that cannot be expanded stays text.
   TypedValue expanded(TypedValue payload) const {
     if (!config_.flag("table.expand.json.payload") || payload.value.type() != Type::string) return payload;
-    auto value = expand_json(payload.value.as_string(), config_.text("table.field.event.payload"),
-                             config_.text("table.json.payload.null.behavior") == "optional_bytes");
+    auto value = expand_json(
+        payload.value.as_string(), config_.text("table.field.event.payload"),
+        config_.text("table.json.payload.null.behavior") == "ignore" ? JsonNulls::omit : JsonNulls::as_bytes);
     if (value) return std::move(*value);
     if (log_ != nullptr) log_->warn("An outbox payload stays text: {}", value.error().text);
     return payload;

@@ -81,13 +81,13 @@ TEST_CASE("the outbox router drops other changes, passes heartbeats, and names a
 }
 
 TEST_CASE("expanded JSON keeps every number, or fails") {
-  const auto expanded = [](std::string_view text, bool keeps_nulls = false) {
-    const auto value = expand_json(text, "p", keeps_nulls);
+  const auto expanded = [](std::string_view text, JsonNulls nulls = JsonNulls::omit) {
+    const auto value = expand_json(text, "p", nulls);
     return value ? serde::to_json(value->value, value->schema) : "failed";
   };
   CHECK(expanded(R"({"a":[1,3000000000],"b":[{"x":[]},{"y":true,"x":[0.5]}],"c":null,"d":[]})") ==
         R"({"a":[1,3000000000],"b":[{"x":[],"y":null},{"x":[0.5],"y":true}]})");
-  CHECK(expanded(R"({"c":null})", true) == R"({"c":null})");
+  CHECK(expanded(R"({"c":null})", JsonNulls::as_bytes) == R"({"c":null})");
   for (const char* text : {"1", "[]", R"({"a":[1,"b"]})", R"({"a":[null]})", R"({"a":[9007199254740993,0.5]})",
                            R"({"a":99999999999999999999})"})
     CHECK(expanded(text) == "failed");
