@@ -53,19 +53,21 @@ class Pull(ResultsTest):
     def test_order_by_on_a_stream(self):
         self.start({"highwater.sql.push.max.state.bytes": 20_000})
         self.ksql(stream("sorted") + stream("large"))
-        self.assertEqual(self.result("SELECT * FROM sorted ORDER BY v;"), [])
+        self.assertEqual(self.result("SELECT * FROM sorted ORDER BY v LIMIT 9;"), [])
+        self.assertIn("needs a LIMIT", self.sql.post("/query", {"ksql": "SELECT * FROM sorted ORDER BY v;"}).text)
         self.insert("sorted", [("a", 2), ("b", None), ("c", -1), ("d", 2)])
-        for order, keys in (("v, k", "cadb"), ("v DESC, 1 DESC", "bdac"), ("v NULLS FIRST, k", "bcad"), ("v DESC NULLS LAST, k LIMIT 3", "adc"),
+        for order, keys in (("v, k LIMIT 9", "cadb"), ("v DESC, 1 DESC LIMIT 9", "bdac"), ("v NULLS FIRST, k LIMIT 9", "bcad"),
+                            ("v DESC NULLS LAST, k LIMIT 3", "adc"),
                             ("ABS(v), sorted.k LIMIT 2", "ca"), ("k LIMIT 0", "")):
             self.assertEqual(self.result(f"SELECT k FROM sorted ORDER BY {order};"), [[key] for key in keys], order)
         self.assertEqual(self.result("SELECT -v AS v FROM sorted ORDER BY v LIMIT 3;"), [[-2], [-2], [1]])
         for order, cause in (("2", "from 1 to 1"), ("'v'", "from 1 to 1"), ("nothing", "NOTHING"), ("ARRAY[v]", "no order"), ("SUM(v)", "SUM"),
                              ("EXPLODE(ARRAY[v])", "EXPLODE"), ("v EMIT CHANGES", "Only a pull query")):
-            self.assertIn(cause, self.sql.post("/query", {"ksql": f"SELECT k FROM sorted ORDER BY {order};"}).json()["message"])
+            self.assertIn(cause, self.sql.post("/query", {"ksql": f"SELECT k FROM sorted ORDER BY {order} LIMIT 9;"}).json()["message"])
         self.assertIn("Only a pull query", self.refusal("CREATE STREAM more AS SELECT * FROM sorted EMIT CHANGES ORDER BY v;"))
 
         self.insert("large", [(str(n), n) for n in range(1000)])
-        self.assertIn("The rows to sort exceed", self.sql.post("/query", {"ksql": "SELECT * FROM large ORDER BY v;"}).text)
+        self.assertIn("The rows to sort exceed", self.sql.post("/query", {"ksql": "SELECT * FROM large ORDER BY v LIMIT 1000;"}).text)
         self.assertEqual(self.result("SELECT v FROM large ORDER BY v DESC LIMIT 2;"), [[999], [998]])
         self.assertEqual(self.sql.metrics()["highwater_sql_push_state_bytes"], 0)
 

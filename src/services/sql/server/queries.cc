@@ -114,7 +114,11 @@ class QueryRequest {
         return invalid(fmt::format("{} is false. Add EMIT CHANGES for a push query.", name));
       if (source.kind == SourceKind::table) break;
     }
-    return check_pull_clauses(*statement_.query);
+    const Query& query = *statement_.query;
+    // Otherwise the query would hold the topic's whole history, and start to fail as that grows.
+    if (source.kind == SourceKind::stream && !query.order_by.empty() && !query.limit)
+      return invalid("ORDER BY on a stream needs a LIMIT.", query.order_by[0].expr->position);
+    return check_pull_clauses(query);
   }
 
   // Runs `work` unless too many queries are open. If it returns a query, a task continues the response.
