@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "io/linux/start_thread.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -17,14 +19,14 @@ bool watch_once(int epoll, int socket) {
 }  // namespace
 
 SocketWatcher::~SocketWatcher() {
-  if (!thread_.joinable()) return;
+  if (!is_running_) return;
   ::eventfd_write(stop_.get(), 1);
-  thread_.join();
+  pthread_join(thread_, nullptr);
 }
 
 bool SocketWatcher::watch(int socket, std::function<void()> wake) {
   const std::lock_guard lock(mutex_);
-  if (!thread_.joinable() && !start()) return false;
+  if (!is_running_ && !start()) return false;
   wakers_[socket] = std::move(wake);
   return watch_once(epoll_.get(), socket);
 }
@@ -33,8 +35,12 @@ bool SocketWatcher::start() {
   epoll_ = io::Descriptor(::epoll_create1(EPOLL_CLOEXEC));
   stop_ = io::Descriptor(::eventfd(0, EFD_CLOEXEC));
   if (!watch_once(epoll_.get(), stop_.get())) return false;
-  thread_ = std::thread([this] { run(); });
-  return true;
+  const auto body = [](void* watcher) -> void* {
+    static_cast<SocketWatcher*>(watcher)->run();
+    return nullptr;
+  };
+  is_running_ = io::start_thread(thread_, body, this);
+  return is_running_;
 }
 
 void SocketWatcher::run() {

@@ -1,10 +1,11 @@
 // Wakes idle tasks when their sockets become readable, with one thread for all of them. Thread-safe.
 #pragma once
 
+#include <pthread.h>
+
 #include <functional>
 #include <map>
 #include <mutex>
-#include <thread>
 
 #include "io/linux/descriptor.h"
 
@@ -25,7 +26,8 @@ class SocketWatcher {
   std::map<int, std::function<void()>> wakers_;  // by socket; that of a closed one stays until its number is reused
   io::Descriptor epoll_;                         // both are valid while the thread runs, which the first watch starts
   io::Descriptor stop_;
-  std::thread thread_;
+  pthread_t thread_{};
+  bool is_running_ = false;
 };
 
 }  // namespace highwater::connect

@@ -71,10 +71,11 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
 TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connection, const std::string& relation,
                                                     const Options& options) {
   // Each statement needs a new snapshot.
-  HW_TRY(connection.execute(
-      fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {0} {1}, "
-                  "pg_advisory_xact_lock_shared({2}, {2})",
-                  postgres::format_settings(true), jdbc::transaction_settings(options.address), reader_mark)));
+  HW_TRY(
+      connection.execute(fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {0} {1}, "
+                                     "pg_advisory_xact_lock_shared({2}, {2})",
+                                     postgres::format_settings(postgres::Scope::transaction),
+                                     jdbc::transaction_settings(options.address), reader_mark)));
   auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", relation));
   // The table may be created later, or have been dropped since the search for tables.
   if (!shape && shape.error().text.ends_with("42P01)")) return retriable(shape.error().text);

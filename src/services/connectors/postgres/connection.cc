@@ -33,11 +33,11 @@ bool is_refused_login(std::string_view message) {
 
 }  // namespace
 
-std::string format_settings(bool is_local) {
+std::string format_settings(Scope scope) {
   std::string statements;
   for (const char* setting : {"DateStyle = ISO", "TimeZone = UTC", "IntervalStyle = iso_8601", "extra_float_digits = 3",
                               "bytea_output = hex", "standard_conforming_strings = on"})
-    statements += fmt::format("SET {}{};", is_local ? "LOCAL " : "", setting);
+    statements += fmt::format("SET {}{};", scope == Scope::transaction ? "LOCAL " : "", setting);
   return statements;
 }
 
@@ -88,7 +88,7 @@ TaskResult<Connection> Connection::open(Settings settings, const TaskContext& co
   values.push_back(nullptr);
   Connection connection(PQconnectStartParams(names.data(), values.data(), 0), settings, context, options);
   HW_TRY(connection.establish());
-  if (options.sets_formats) HW_TRY(connection.execute(format_settings(false)));
+  if (options.sets_formats) HW_TRY(connection.execute(format_settings(Scope::session)));
   return connection;
 }
 

@@ -25,8 +25,10 @@ struct ConnectionOptions {
   bool sets_formats = true;
 };
 
+enum class Scope : std::uint8_t { session, transaction };
+
 // Statements that make times ISO in UTC, floats exact and bytea hexadecimal. They end with a semicolon.
-std::string format_settings(bool is_local);
+std::string format_settings(Scope scope);
 
 class Rows {
  public:

@@ -60,7 +60,7 @@ TaskResult<bool> ChangeStream::read(SourceBatch& batch) {
   if (Clock::now() >= status_due_) {
     owes_position_ = owes_position_ || position_.lsn > reported_;
     status_due_ = Clock::now() + options_->status_interval;
-    HW_TRY(send_status(!replay_.is_done()));
+    HW_TRY(send_status(replay_.is_done() ? Reply::none : Reply::wanted));
   }
   batch.ends_transaction = commit_lsn_ == 0 && replay_.is_done();
   if (batch.records.empty() && !(owes_position_ && batch.ends_transaction)) return false;
@@ -97,7 +97,7 @@ TaskResult<> ChangeStream::check_silence() {
   // A server that decodes a large transaction of other tables may answer late.
   if (std::exchange(awaits_reply_, true)) HW_TRY(connection_.check_silent_server());
   silence_due_ = Clock::now() + options_->connection_options.silence_limit / 2;
-  return send_status(true);
+  return send_status(Reply::wanted);
 }
 
 TaskResult<> ChangeStream::handle(std::vector<Record>& records) {
@@ -176,9 +176,9 @@ TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
 TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& records) {
   if (commit_lsn_ < position_.lsn) return {};
   // The server sends a transaction from its start, and always in the same order.
-  const bool is_delivered = ++changes_read_ <= position_.changes && commit_lsn_ == position_.open_commit;
-  if (is_delivered && !transactions_) return {};
-  if (!is_delivered) {
+  is_delivered_ = ++changes_read_ <= position_.changes && commit_lsn_ == position_.open_commit;
+  if (is_delivered_ && !transactions_) return {};
+  if (!is_delivered_) {
     position_.open_commit = commit_lsn_;
     position_.changes = changes_read_;
   }
@@ -186,27 +186,26 @@ TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& re
   for (const std::uint32_t id : message_.tables) {
     StreamTable* table = tables_.find(id);
     if (table == nullptr) return fatal("PostgreSQL sent a change of a table that it did not describe");
-    if (table->has_signals && operation == 'c' && !is_delivered)
+    if (table->has_signals && operation == 'c' && !is_delivered_)
       HW_TRY(incremental_->on_signal(signal_of_row(message_.after)));
-    if (table->events && !options_->skips(operation)) HW_TRY(append_events(*table, operation, is_delivered, records));
+    if (table->events && !options_->skips(operation)) HW_TRY(append_events(*table, operation, records));
   }
   return {};
 }
 
 // The events of a delivered change are only counted.
-TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, bool is_delivered,
-                                         std::vector<Record>& records) {
+TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, std::vector<Record>& records) {
   const bool has_before = operation != 't' && message_.has_before;
   const Change change{operation, has_before ? &message_.before : nullptr,
                       operation == 'c' || operation == 'u' ? &message_.after : nullptr,
                       has_before && message_.is_before_partial};
-  if (operation == 'u' && change.is_before_partial && !is_delivered)
+  if (operation == 'u' && change.is_before_partial && !is_delivered_)
     HW_TRY(tables_.fill_moved_row(table, position_.last->id, message_.before, message_.after));
   const std::size_t first = records.size();
   const auto appended = table.events->append_events(change, origin_, records);
   if (transactions_) transactions_->add(table.events->full_name(), origin_, records, first);
-  if (is_delivered) records.resize(first);
-  if (appended || is_delivered) return {};
+  if (is_delivered_) records.resize(first);
+  if (appended || is_delivered_) return {};
   return reject_row(*options_, *context_,
                     fmt::format("the change of {} at {}: {}", table.events->full_name(), format_lsn(message_.lsn),
                                 appended.error().text));
@@ -218,9 +217,9 @@ TaskResult<> ChangeStream::confirm(Lsn lsn) {
   return send_status();
 }
 
-TaskResult<> ChangeStream::send_status(bool wants_reply) {
+TaskResult<> ChangeStream::send_status(Reply reply) {
   const Lsn received = replay_.is_done() ? position_.lsn : replay_.start();
-  return connection_.write_copy(status_update(received, confirmed_, wall_clock_us(), wants_reply));
+  return connection_.write_copy(status_update(received, confirmed_, wall_clock_us(), reply));
 }
 
 }  // namespace highwater::connect::postgres_source

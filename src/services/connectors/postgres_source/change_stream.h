@@ -1,6 +1,7 @@
 // Reads a replication slot from a position. The slot advances only to offsets that are committed in Kafka.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -26,7 +27,7 @@ class ChangeStream {
   // After an error of read(): whether the server's log differs from the one that the position is of.
   bool has_diverged() const { return has_diverged_; }
   TaskResult<> confirm(Lsn lsn);
-  TaskResult<> send_status(bool wants_reply = false);
+  TaskResult<> send_status(Reply reply = Reply::none);
 
  private:
   ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
@@ -39,7 +40,7 @@ class ChangeStream {
   TaskResult<> handle_begin(std::vector<Record>& records);
   TaskResult<> handle_commit(std::vector<Record>& records);
   TaskResult<> handle_change(char operation, std::vector<Record>& records);
-  TaskResult<> append_events(StreamTable& table, char operation, bool is_delivered, std::vector<Record>& records);
+  TaskResult<> append_events(StreamTable& table, char operation, std::vector<Record>& records);
   std::unexpected<TaskError> diverged(Lsn lsn);
 
   postgres::Connection connection_;
@@ -56,6 +57,7 @@ class ChangeStream {
   bool has_diverged_ = false;
   Lsn commit_lsn_ = 0;  // of the transaction being read; zero between transactions. Below position_.lsn in a replay
   std::int64_t changes_read_ = 0;
+  bool is_delivered_ = false;  // the last of them, by an earlier stream
   Lsn reported_ = 0;
   Lsn confirmed_ = 0;
   bool owes_position_ = false;

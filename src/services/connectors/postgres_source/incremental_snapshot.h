@@ -6,7 +6,6 @@
 // reach the time of the query, so that no older change follows its rows.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <optional>

@@ -244,7 +244,8 @@ bool Options::is_signal_table(const std::string& schema, const std::string& tabl
 TaskResult<postgres::Connection> open_database(const Options& options, const TaskContext& context) {
   HW_ASSIGN(auto connection, postgres::Connection::open(options.connection, context, options.connection_options));
   // The formats come last, because the values are parsed in them. Compiling a query of the catalog can take seconds.
-  HW_TRY(connection.execute(options.initial_statements + "\n;SET jit = off;" + postgres::format_settings(false)));
+  HW_TRY(connection.execute(options.initial_statements + "\n;SET jit = off;" +
+                            postgres::format_settings(postgres::Scope::session)));
   return connection;
 }
 

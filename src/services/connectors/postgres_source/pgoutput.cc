@@ -150,11 +150,11 @@ Result<void> parse_message(std::string_view bytes, Message& message) {
   return {};
 }
 
-std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, bool wants_reply) {
+std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, Reply reply) {
   std::string bytes = "r";
   for (const std::int64_t number : {received, flushed, flushed, now_us - std::int64_t{year_2000_us}})
     for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(number >> shift);
-  return bytes + (wants_reply ? '\1' : '\0');
+  return bytes + (reply == Reply::wanted ? '\1' : '\0');
 }
 
 void parse_copy_row(std::string_view line, std::string& buffer, Tuple& cells) {

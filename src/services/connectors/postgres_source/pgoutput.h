@@ -59,8 +59,9 @@ struct Message {
 
 // Reuses the memory of `message`.
 Result<void> parse_message(std::string_view bytes, Message& message);
+enum class Reply : std::uint8_t { none, wanted };
 // `flushed` tells the server that it may discard what precedes it.
-std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, bool wants_reply);
+std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, Reply reply);
 // Cells with escapes point into `buffer`.
 void parse_copy_row(std::string_view line, std::string& buffer, Tuple& cells);
 
