@@ -38,6 +38,9 @@ TEST_CASE("each window and join emits its documented results") {
       {{"sliding", "final", 10}, "l k a 20 l k b 25 l j c 500", "k@10/20=a;k@15/25=a.b;k@21/31=b;"},
       {{"session", "updates", 5, 0, 9}, "l k a 0 l k b 8 l k c 4", "k@0/0=a;k@8/8=b;k@0/0=-;k@8/8=-;k@0/8=a.b.c;"},
       {{"streams", "outer", 5, 5}, "l k a 1 r k b 6 r j c 7 l k d 50", "k=a+b;j=null+c;"},
+      // A record of another key at the very end of a window does not close it.
+      {{"streams", "left", 0, 10}, "l k a 0 l j b 10 r k c 10 r j d 20", "k=a+c;j=b+d;"},
+      {{"session", "final", 10}, "l k a 0 l j b 10 l k c 10 l j d 500", "k@0/10=a.c;j@10/10=b;"},
       {{"eager", "left", 5, 5}, "l k a 1 r k b 6", "k=a+null;k=a+b;"},
       {{"lookup", "inner"}, "l k a 1 r k b 2 l k c 3 r k - 4 l k d 5", "k=c+b;"},
       {{"tables", "outer"}, "l k a 1 r k b 2 l k - 3 r k - 4", "k=a+null;k=a+b;k=null+b;k=-;"},

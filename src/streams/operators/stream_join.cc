@@ -162,7 +162,8 @@ NodeId Graph::join_streams(NodeId left, NodeId right, JoinKind kind, JoinWindows
                 .is_copartitioned = true,
                 .needs_time_order = true,
                 .closes_windows = kind != JoinKind::inner && !windows.is_eager};
-  const std::int64_t retention = std::max<std::int64_t>((windows.before + windows.after + windows.grace).count(), 1);
+  // The window includes both ends, and a store hides what is as old as its retention.
+  const std::int64_t retention = (windows.before + windows.after + windows.grace).count() + 1;
   for (StoreSpec* store : {&left_store, &right_store})
     node.stores.push_back(body_->add_store({.name = std::move(store->name),
                                             .format = std::move(store->format),

@@ -271,7 +271,8 @@ NodeId Graph::aggregate_windows(NodeId stream, Windows windows, Aggregator aggre
   if (is_session && !aggregator.merge) body_->refuse("An aggregate of sessions needs a function that merges two");
   store.format.window = is_session ? KeyWindow::session : KeyWindow::time;
   store.format.window_size = windows.size;
-  const Milliseconds needed = windows.size * (is_sliding ? 2 : 1) + windows.grace;
+  // A record extends a session that ended exactly one gap before it.
+  const Milliseconds needed = windows.size * (is_sliding ? 2 : 1) + windows.grace + Milliseconds(is_session ? 1 : 0);
   const std::size_t results =
       body_->add_store({.name = std::move(store.name),
                         .format = std::move(store.format),

@@ -7,12 +7,26 @@ import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.kstream.*;
-import org.apache.kafka.streams.state.WindowStore;
+import org.apache.kafka.streams.state.*;
 
 /** The topologies of src/streams/driver/test_scenarios.h on Apache's TopologyTestDriver. The argument is state.dir. */
 public class Scenarios {
   static final ValueJoiner<String, String, String> PAIR = (a, b) -> a + "+" + b;
   static final Function<String, String> REFERENCE = value -> value.startsWith("z") ? null : value.substring(0, 1);
+
+  /** Keeps records a millisecond longer than a join allows. Otherwise Kafka Streams misses a partner at the very end of the window. */
+  record JoinStore(String name, JoinWindows windows) implements WindowBytesStoreSupplier {
+    private WindowBytesStoreSupplier longer() {
+      return Stores.persistentWindowStore(name, ofMillis(retentionPeriod() + 1), ofMillis(windowSize()), true);
+    }
+
+    public WindowStore<Bytes, byte[]> get() { return longer().get(); }
+    public String metricsScope() { return longer().metricsScope(); }
+    public long segmentIntervalMs() { return longer().segmentIntervalMs(); }
+    public long windowSize() { return windows.size(); }
+    public boolean retainDuplicates() { return true; }
+    public long retentionPeriod() { return windows.size() + windows.gracePeriodMs(); }
+  }
 
   record Scenario(String name, String variant, long first, long second, long grace) {
     KStream<String, String> aggregate(StreamsBuilder builder) {
@@ -25,8 +39,10 @@ public class Scenarios {
       // With its default retention, Kafka Streams loses the final result of a window that expires as it closes.
       Materialized<String, String, WindowStore<Bytes, byte[]>> store = Materialized.as("results");
       if (variant.equals("final")) store.withRetention(ofMillis(10_000));
+      // It also needs a millisecond more to find a session that ends exactly one gap ago.
+      var sessions = Materialized.<String, String, SessionStore<Bytes, byte[]>>as("sessions").withRetention(ofMillis(first + grace + 1));
       KTable<Windowed<String>, String> table = switch (name) {
-        case "session" -> grouped.windowedBy(SessionWindows.ofInactivityGapAndGrace(size, late)).emitStrategy(emit).reduce(concatenate);
+        case "session" -> grouped.windowedBy(SessionWindows.ofInactivityGapAndGrace(size, late)).emitStrategy(emit).reduce(concatenate, sessions);
         case "sliding" -> grouped.windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(size, late)).emitStrategy(emit).reduce(concatenate, store);
         default -> grouped.windowedBy(TimeWindows.ofSizeAndGrace(size, late).advanceBy(ofMillis(second))).emitStrategy(emit).reduce(concatenate, store);
       };
@@ -46,7 +62,8 @@ public class Scenarios {
       if (name.equals("streams") || name.equals("eager")) {
         JoinWindows windows = (name.equals("eager") ? JoinWindows.of(ofMillis(first)).grace(ofMillis(grace))
             : JoinWindows.ofTimeDifferenceAndGrace(ofMillis(first), ofMillis(grace))).after(ofMillis(second));
-        return inner ? left.join(right, PAIR, windows) : outer ? left.outerJoin(right, PAIR, windows) : left.leftJoin(right, PAIR, windows);
+        StreamJoined<String, String, String> stores = StreamJoined.with(new JoinStore("lefts", windows), new JoinStore("rights", windows));
+        return inner ? left.join(right, PAIR, windows, stores) : outer ? left.outerJoin(right, PAIR, windows, stores) : left.leftJoin(right, PAIR, windows, stores);
       }
       KTable<String, String> table = right.toTable();
       if (name.equals("lookup")) return inner ? left.join(table, PAIR) : left.leftJoin(table, PAIR);
