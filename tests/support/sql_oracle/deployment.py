@@ -161,7 +161,7 @@ class Deployment:
             changes = (change_of(query, index, record) for (topic, index), end in ends.items() if topic == query.name
                        for record in self.topics.read(topic, index, end))
             check(query, "persistent query", rows, final_rows(query, changes))
-            for server in self.servers if query.is_table else []:
+            for server in self.servers if query.is_table and query.keeps_rows else []:
                 check(query, "pull query", rows, self.pull(server, query))
                 if query.key_width == 1:
                     keys = ["absent", *sorted({str(row[0]) for row in rows})[:LOOKUPS]]

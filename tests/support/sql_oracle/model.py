@@ -82,6 +82,7 @@ class Query(Relation):
     inputs: list[Relation]
     window: str = ""  # TUMBLING, HOPPING or SESSION. Its bounds are the two columns after the key
     is_final: bool = False
+    keeps_rows: bool = True  # false if windows leave the store, where pull queries look, when they close
     properties: dict[str, str] = field(default_factory=dict)
 
     @property

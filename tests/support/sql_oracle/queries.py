@@ -10,7 +10,7 @@ from .expressions import Expression, Scope, call, labelled
 from .model import SECOND, Column, Order, Query, Relation, Source, Type
 
 LONG_GRACE = "GRACE PERIOD 100 DAYS"  # longer than any input
-RETENTION = "RETENTION 200 DAYS"
+RETENTION = "RETENTION 200 DAYS, "
 COUNT = call(Type.BIGINT, "COUNT(*)")
 
 
@@ -77,7 +77,7 @@ class Builder:
         self.columns, self.key = list(self.first), self.first[: first.key_width]
         self.key_columns = list(self.key)  # all that the server takes for the key
         self.sql = self.batch = f"{first.name} a"
-        self.time, self.order, self.is_moved = "a.ts", first.order, False
+        self.time, self.order, self.is_moved, self.keeps_rows = "a.ts", first.order, False, True
 
     def choose(self, is_table: bool, fits: Callable[[Relation], bool], is_constant: bool = False) -> Relation:
         found = [each for each in self.relations if each.is_table == is_table and each not in self.inputs and fits(each)
@@ -202,7 +202,8 @@ class Builder:
         size = self.rng.choice([3, 10, 20, 60] if kind == "SESSION" else [5, 30, 60, 3600])
         advance = self.rng.choice([size // 5, size * 2 // 5, size // 2]) if kind == "HOPPING" else size
         span = {"TUMBLING": f"SIZE {size} SECONDS", "HOPPING": f"SIZE {size} SECONDS, ADVANCE BY {advance} SECONDS", "SESSION": f"{size} SECONDS"}
-        sql = f" WINDOW {kind} ({span[kind]}, {RETENTION}, {LONG_GRACE if self.order == Order.NONE else self.short_grace()})"
+        self.keeps_rows = self.order == Order.NONE or self.rng.random() < 0.6
+        sql = f" WINDOW {kind} ({span[kind]}, {RETENTION * self.keeps_rows}{LONG_GRACE if self.order == Order.NONE else self.short_grace()})"
         size, advance = size * SECOND, advance * SECOND
         if kind == "SESSION":
             in_time = f"OVER (PARTITION BY {', '.join(keys)} ORDER BY ts)"
@@ -219,7 +220,7 @@ class Builder:
         return Query(name=name, is_table=is_table, columns=columns, partitions=self.inputs[0].partitions, key_width=len(self.key), order=order,
                      select="SELECT " + ", ".join(f"{each.sql} AS {column.name}" for each, column in zip(selected, columns)) + sql,
                      batch="SELECT " + ", ".join(f"{each.batch} AS {column.name}" for each, column in zip(selected, columns)) + batch,
-                     inputs=self.inputs, window=window, is_final=is_final,
+                     inputs=self.inputs, window=window, is_final=is_final, keeps_rows=self.keeps_rows,
                      properties=self.rng.choice([{}, {"cache.max.bytes.buffering": "0"}, {"cache.max.bytes.buffering": "1000000"}]))
 
 
