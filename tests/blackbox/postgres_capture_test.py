@@ -84,6 +84,16 @@ class Capture(CaptureTest):
         self.database.run("DELETE FROM folded")
         self.assertIn("did not send the key's column name", self.lab.wait_for_failure("folded"))
 
+    def test_every_item_of_message_key_columns_that_matches_adds_to_the_key(self):
+        self.database.run("CREATE TABLE shared (id int, tenant int); INSERT INTO shared VALUES (1, 7)")
+        self.capture("shared", config={"message.key.columns": "public.*:tenant;public.shared:id,tenant"})
+        self.assertEqual(list(self.records("shared.public.shared", 1)[0][0].items()), [("tenant", 7), ("id", 1)])
+
+    def test_money_keeps_its_value_at_any_scale(self):
+        self.database.run("CREATE TABLE paid (sum money); INSERT INTO paid VALUES ('12.34')")
+        self.capture("paid", config={"money.fraction.digits": 3, "decimal.handling.mode": "string"})
+        self.assertEqual(self.rows("paid", 1), [("r", {"sum": "12.340"})])
+
     def test_changes_from_before_a_constraint_or_a_new_name_keep_their_nulls_and_keys(self):
         self.database.run("CREATE TABLE late (id int PRIMARY KEY, n int); ALTER TABLE late REPLICA IDENTITY FULL")
         self.capture("late")
@@ -126,7 +136,7 @@ class Capture(CaptureTest):
         self.assertIn("The setting database.history.kafka.topic has no effect", self.lab.worker.output)
 
     def test_keys_that_would_change_the_result_are_refused_with_a_way_out(self):
-        refused = {"column.mask.hash.SHA-256.with.salt.pepper": "a.b.c", "database.ssl": "true", "topic.delimiter": "_"}
+        refused = {"column.mask.hash.SHA-256.with.salt.pepper": "a.b.c", "database.ssl": "true", "database.requireAuth": "scram-sha-256", "topic.delimiter": "_"}
         harmless = {"snapshot.delay.ms": 5, "snapshot.max.threads": 4, "errors.max.retries": 3, "flush.lsn.source": "true", "slot.drop.on.stop": "true"}
         errors = self.lab.errors(self.database.source("s", "t") | harmless | refused)
         self.assertEqual(set(errors), set(refused))

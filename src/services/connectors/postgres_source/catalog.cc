@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "foundation/base/try.h"
 #include "http/message.h"
@@ -35,7 +36,7 @@ WITH RECURSIVE resolved(place, type, modifier, is_array, depth) AS (
          CASE WHEN t.typtype = 'd' AND modifier < 0 THEN t.typtypmod ELSE modifier END, is_array OR t.typtype <> 'd', depth + 1
   FROM resolved JOIN pg_type t ON t.oid = type WHERE t.typtype = 'd' OR (t.typcategory = 'A' AND t.typlen = -1 AND t.typstorage <> 'p' AND NOT is_array))
 SELECT DISTINCT ON (place) coalesce(t.typname, 'text'), modifier, is_array, t.typtype = 'e',
-       (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
+       (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid), scale(0::money::numeric)
 FROM resolved LEFT JOIN pg_type t ON t.oid = type ORDER BY place, depth DESC)";
 
 TaskResult<ColumnInfos> resolve_types(postgres::Connection& connection, const Relation& relation) {
@@ -48,8 +49,9 @@ TaskResult<ColumnInfos> resolve_types(postgres::Connection& connection, const Re
   if (columns.empty()) return columns;
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(types_query, given)));
   for (int row = 0; ColumnInfo & column : columns) {
-    column.type = {rows.text(row, 0), static_cast<std::int32_t>(rows.integer(row, 1)), rows.flag(row, 2),
-                   rows.flag(row, 3), rows.text(row, 4)};
+    column.type = {rows.text(row, 0), static_cast<std::int32_t>(rows.integer(row, 1)),
+                   rows.flag(row, 2), rows.flag(row, 3),
+                   rows.text(row, 4), static_cast<int>(rows.integer(row, 5))};
     ++row;
   }
   return columns;
@@ -67,21 +69,22 @@ const Attribute* find_attribute(const Relation& relation, std::size_t cell, cons
   return nullptr;
 }
 
-// False if message.key.columns does not name the table.
+// False if message.key.columns does not name the table. As in Debezium, every item that does adds its columns.
 TaskResult<bool> key_from_options(const Relation& relation, const Options& options, ColumnInfos& columns) {
-  const auto rule = std::ranges::find_if(
-      options.key_columns, [&](const TableRule& known) { return known.tables.matches(full_name(relation)); });
-  if (rule == options.key_columns.end()) return false;
+  std::vector<std::string_view> names;
+  for (const TableRule& rule : options.key_columns)
+    if (rule.tables.matches(full_name(relation)))
+      std::ranges::copy(http::split_list(rule.value), std::back_inserter(names));
+  if (names.empty()) return false;
   for (ColumnInfo& column : columns) column.key_position.reset();
-  for (int position = 0; const std::string_view name : http::split_list(rule->value)) {
+  for (int position = 0; const std::string_view name : names) {
     Patterns pattern;
-    const int first = position;
-    if (pattern.add(name))
-      for (ColumnInfo& column : columns)
-        if (pattern.matches(column.name)) column.key_position = position++;
-    if (position == first)
+    const auto matches = [&](const ColumnInfo& column) { return pattern.matches(column.name); };
+    if (!pattern.add(name) || std::ranges::none_of(columns, matches))
       return fatal(
           fmt::format("message.key.columns names {}, which is no published column of {}", name, full_name(relation)));
+    for (ColumnInfo& column : columns)
+      if (!column.key_position && matches(column)) column.key_position = position++;
   }
   return true;
 }

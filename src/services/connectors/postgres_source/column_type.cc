@@ -204,7 +204,7 @@ std::optional<ColumnType> ColumnType::find(const TypeInfo& info, const TypeOptio
   auto type = find_scalar(info, options);
   if (!type) return options.includes_unknown ? std::optional(verbatim(info, Type::bytes)) : std::nullopt;
   type->is_array_ = info.is_array;
-  if (info.name == "money") type->money_digits_ = options.money_digits;
+  if (info.name == "money") type->money_scale_ = info.money_scale;
   return type;
 }
 
@@ -236,7 +236,7 @@ std::optional<Value> ColumnType::parse_scalar(std::string_view text) const {
     case Form::decimal:
     case Form::variable_decimal:
     case Form::number_text:
-      return money_digits_ ? parse_number(money_as_number(text, *money_digits_)) : parse_number(text);
+      return money_scale_ ? parse_number(money_as_number(text, *money_scale_)) : parse_number(text);
     case Form::date:
     case Form::time:
     case Form::timestamp:
@@ -345,7 +345,7 @@ Value ColumnType::zero() const {
 }
 
 Value ColumnType::default_value(std::string_view expression) const {
-  if (expression.empty() || expression.starts_with("NULL") || is_array_ || money_digits_ || form_ == Form::verbatim ||
+  if (expression.empty() || expression.starts_with("NULL") || is_array_ || money_scale_ || form_ == Form::verbatim ||
       scalar_.type() == Type::bytes || serde::is_container(scalar_.type()))
     return {};
   if (expression.starts_with('\'')) {

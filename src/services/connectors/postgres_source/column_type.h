@@ -16,7 +16,8 @@ struct TypeInfo {
   std::int32_t modifier = -1;
   bool is_array = false;
   bool is_enum = false;
-  std::string labels;  // of an enum, separated by commas
+  std::string labels;   // of an enum, separated by commas
+  int money_scale = 2;  // digits of the fraction in the server's lc_monetary
 
   // As in pg_type: _int4 for an array.
   std::string full_name() const { return is_array ? "_" + name : name; }
@@ -90,9 +91,9 @@ class ColumnType {
 
   Form form_;
   Schema scalar_;
-  std::int64_t unit_;                // microseconds in a unit of a time; digits of the fraction of a zoned one
-  std::optional<int> scale_;         // of a decimal
-  std::optional<int> money_digits_;  // of the fraction, if it is money
+  std::int64_t unit_;               // microseconds in a unit of a time; digits of the fraction of a zoned one
+  std::optional<int> scale_;        // of a decimal
+  std::optional<int> money_scale_;  // of the text, if it is money
   bool is_array_ = false;
 };
 

@@ -85,7 +85,7 @@ Keys event_keys() {
       {"column.propagate.source.type", list, unset, "Patterns of the columns whose schemas name their type."},
       {"datatype.propagate.source.type", list, unset, "The same by SCHEMA.TABLE.TYPE."},
       {"decimal.handling.mode", string, "precise", "The type of numeric and money.", "precise,double,string"},
-      {"money.fraction.digits", int32, "2", "Digits of the fraction of money.", "", 0, 18},
+      {"money.fraction.digits", int32, "2", "The scale of money as a decimal.", "", 0, 18},
       {"time.precision.mode", string, "adaptive", "The types of times.", "adaptive,adaptive_time_microseconds,connect"},
       {"binary.handling.mode", string, "bytes", "The type of bytea.", "bytes,base64,base64-url-safe,hex"},
       {"interval.handling.mode", string, "numeric", "The type of interval.", "numeric,string"},
@@ -147,7 +147,10 @@ Keys refused_keys() {
       refused_key("slot.stream.params", "Choose tables with the publication and table.include.list."),
       refused_key("driver.", "Use the keys that begin with database."),
   };
-  add_refused_keys(keys, {"database.sslhostnameverifier", "database.sslpasswordcallback"}, tls);
+  add_refused_keys(keys,
+                   {"database.sslhostnameverifier", "database.sslpasswordcallback", "database.sslfactoryarg",
+                    "database.requireAuth"},
+                   tls);
   add_refused_keys(
       keys, {"database.socketFactory", "database.authenticationPluginClassName", "database.connection.factory.class"},
       "Log in with database.password or database.sslcert, if need be through the provider's proxy.");
@@ -165,10 +168,11 @@ Keys unused_keys() {
   add_unused_keys(
       keys, {"errors.max.retries", "retriable.restart.connector.wait.ms", "slot.max.retries", "slot.retry.delay.ms"},
       "See errors.retry.timeout and errors.retry.delay.max.ms.");
-  add_unused_keys(keys,
-                  {"database.tcpKeepAlive", "database.query.timeout.ms", "database.connectTimeout",
-                   "database.socketTimeout", "connection.validation.timeout.ms", "snapshot.lock.timeout.ms"},
-                  "See highwater.silence.timeout.ms.");
+  add_unused_keys(
+      keys,
+      {"database.tcpKeepAlive", "database.query.timeout.ms", "database.connectTimeout", "database.socketTimeout",
+       "connection.validation.timeout.ms", "snapshot.lock.timeout.ms", "lsn.flush.timeout."},
+      "See highwater.silence.timeout.ms.");
   add_unused_keys(keys,
                   {"snapshot.max.threads", "snapshot.locking.mode", "snapshot.locking.mode.custom.name",
                    "snapshot.isolation.mode", "snapshot.tables.order.by.row.count"},

@@ -86,9 +86,8 @@ TEST_CASE("signals change the queue of snapshots, which an offset keeps") {
     return queue.apply({"1", type, *Json::parse(data)}, tables).has_value();
   };
   CHECK(!apply("execute-snapshot", R"({"data-collections":["s.z", "("]})"));
-  CHECK(apply(
-      "execute-snapshot",
-      R"({"data-collections":["s\\..*","\"s\".\"b\""],"additional-conditions":[{"data-collection":"s.b","filter":"n > 1"}]})"));
+  CHECK(apply("execute-snapshot", R"({"data-collections":["s\\..*","\"s\".\"b\""],"additional-conditions":[
+      {"data-collection":"s.b","filter":"n > 1"},{"data-collection":".*b","filter":"false"}]})"));
   CHECK(queue.requests == std::deque<SnapshotRequest>{{"s.a"}, {"s.b", "n > 1"}});
   queue.progress = {{"id"}, {"5"}, {"9"}};
   CHECK(apply("pause-snapshot", "{}"));

@@ -64,6 +64,8 @@ TEST_CASE("text output becomes Debezium's values") {
   CHECK(parsed_as_json({"date"}, "0001-12-31 BC") == "-719163");
   CHECK(parsed_as_json({"interval"}, "P1DT-0.5S") == "86399500000");
   CHECK(parsed_as_json({"money"}, "-$1,234.50") == "-1234.50");
+  CHECK(parsed_as_json({.name = "money", .money_scale = 0}, "¥1,234") == "1234.00");
+  CHECK(parsed_as_json({.name = "money", .money_scale = 3}, "1.234 KD") == "refused");
   CHECK(parsed_as_json({"text", -1, true}, R"({a,"b,\"",NULL,"NULL"})") == R"(["a","b,\"",null,"NULL"])");
   CHECK(parsed_as_json({"int4", -1, true}, "{{1},{2}}") == "refused");
 }

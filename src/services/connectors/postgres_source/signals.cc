@@ -49,8 +49,10 @@ Result<Requests> read_requests(const Json& data, std::span<const std::string> ta
     for (const std::string& table : tables) {
       if (!names_table(given, table)) continue;
       SnapshotRequest request{table, data["additional-condition"].text(), data["surrogate-key"].text()};
-      for (const Json& condition : data["additional-conditions"].items())
-        if (names_table(condition["data-collection"], table)) request.condition = condition["filter"].text();
+      const auto conditions = data["additional-conditions"].items();
+      const auto first = std::ranges::find_if(
+          conditions, [&](const Json& condition) { return names_table(condition["data-collection"], table); });
+      if (first != conditions.end()) request.condition = (*first)["filter"].text();
       if (std::ranges::count(requests, request) == 0) requests.push_back(std::move(request));
     }
   }
