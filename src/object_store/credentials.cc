@@ -101,7 +101,9 @@ class Search {
   bool is_true(const char* name) const { return http::equals_ignoring_case(variable(name), "true"); }
 
   Found from_environment() const {
-    Credentials keys{variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN")};
+    // The second names are those of version 1 of AWS's library for Java.
+    Credentials keys{variable_or("AWS_ACCESS_KEY_ID", variable("AWS_ACCESS_KEY")),
+                     variable_or("AWS_SECRET_ACCESS_KEY", variable("AWS_SECRET_KEY")), variable("AWS_SESSION_TOKEN")};
     if (keys.key_id.empty() && keys.secret.empty()) return std::nullopt;
     if (keys.key_id.empty() || keys.secret.empty())
       return failed("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
@@ -149,7 +151,9 @@ class Search {
 
   Found from_profiles() {
     HW_TRY(read_profiles("AWS_CONFIG_FILE", "config", ProfileFile::config));
-    HW_TRY(read_profiles("AWS_SHARED_CREDENTIALS_FILE", "credentials", ProfileFile::credentials));
+    const bool has_java_name = variable("AWS_SHARED_CREDENTIALS_FILE").empty();
+    HW_TRY(read_profiles(has_java_name ? "AWS_CREDENTIAL_PROFILES_FILE" : "AWS_SHARED_CREDENTIALS_FILE", "credentials",
+                         ProfileFile::credentials));
     const std::string name = variable("AWS_PROFILE");
     return name.empty() ? from_profile("default", 0) : from_required_profile(name, 0);
   }

@@ -67,6 +67,16 @@ struct Host {
   CredentialOptions options{.region = "eu-west-1"};
 };
 
+TEST_CASE_FIXTURE(Host, "the variables of AWS's first library for Java also hide the instance's role") {
+  give_instance_role();
+  variables["AWS_CREDENTIAL_PROFILES_FILE"] =
+      save("java", "[default]\naws_access_key_id=file\naws_secret_access_key=s\n");
+  CHECK(found() == "file");
+  variables["AWS_ACCESS_KEY"] = "variable";
+  variables["AWS_SECRET_KEY"] = "s";
+  CHECK(found() == "variable");
+}
+
 TEST_CASE_FIXTURE(Host, "each source of the chain hides the later ones") {
   CHECK(found().starts_with("no credentials"));
   give_instance_role();
