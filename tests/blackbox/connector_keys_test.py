@@ -75,6 +75,11 @@ class Keys(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("store.kafka.keys: Only false is supported. Copy", done.stderr)
 
+    def test_field_encryption_and_backups_of_whole_records_are_refused(self):
+        base = s3(self.mock((200, "")).url) | {"topics": "t"}
+        self.assertEqual(set(self.lab.errors(base | {"csfle.enabled": "true", "mode": "BACKUP_FULL_RECORD"})), {"csfle.enabled", "mode"})
+        self.assertFalse(self.lab.errors(base | {"csfle.enabled": "false", "mode": "GENERIC"}))
+
     def test_a_transform_takes_the_older_spelling_of_a_key(self):
         server = self.mock((200, ""))
         self.feed("older", http_sink(server.url) | {"transforms": "t", "transforms.t.type": "ReplaceField$Value", "transforms.t.blacklist": "card"},

@@ -19,6 +19,7 @@ constexpr ConfigKey shared_keys[] = {
     {"errors.tolerance", string, "none", "Whether a bad record fails the task (none) or is skipped (all).", "none,all"},
     {"errors.log.enable", boolean, "false", "Logs each skipped record instead of one in ten seconds."},
     {"errors.log.include.messages", boolean, "false", "Adds the key and value of a bad record to the log."},
+    refused_key("csfle.enabled", "Fields are not encrypted; remove them with the transform ReplaceField.", "false"),
     {"connector.plugin.version", unused},
     {"tasks.max.enforce", unused},
     {"config.action.reload", unused},

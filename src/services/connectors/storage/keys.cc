@@ -49,6 +49,7 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"shutdown.timeout.ms", unused, unset, "The worker's task.shutdown.graceful.timeout.ms decides."},
       {"parquet.codec", unused, unset, "No Parquet files are written."},
       {"allow.optional.map.keys", unused, unset, "No Parquet files are written."},
+      refused_key("mode", "Files have only the values of records.", "GENERIC"),
       refused_key("hive.integration", "Create an external table over topics.dir.", "false"),
       {"hive.", unused, unset, "No Hive tables are created."},
       {"confluent.license", unused, unset, "No licence is needed."},
