@@ -193,6 +193,13 @@ class Jdbc(unittest.TestCase):
         self.database.run("TRUNCATE many.t1 RESTART IDENTITY; INSERT INTO many.t1 DEFAULT VALUES")
         self.assertIn("the offset is 2, but its sequence is at 1", self.lab.wait_for_failure("many"))
 
+    def test_a_table_is_left_out_also_by_a_name_with_its_database(self):
+        self.database.run("CREATE SCHEMA hid;" + "".join(f"CREATE TABLE hid.{name} AS SELECT 1 AS id;" for name in ("a", "b", "shown")))
+        self.poll("hid", "bulk", **{"table.whitelist": "", "schema.pattern": "hid", "table.blacklist": "postgres.hid.a",
+                                    "table.exclude.list": r".*\.hid\.b", "connection.user": USER})
+        self.assertEqual(self.ids("shown", 1)[0], 1)
+        self.assertNotRegex(self.lab.worker.output, r"Reading the table hid\.[ab]")
+
     def test_bulk_repeats_a_query_with_an_outer_join(self):
         self.database.run("CREATE TABLE sides (id int PRIMARY KEY); INSERT INTO sides VALUES (1), (2)")
         self.poll("joined", "bulk", **{"topic.prefix": "q-joined", "query": "SELECT a.id, b.id AS next FROM sides a LEFT JOIN sides b ON b.id = a.id + 1 ORDER BY 1;"})

@@ -15,7 +15,7 @@ namespace {
 constexpr int reader_mark = 0x48574a53;
 
 constexpr char tables_query[] = R"(
-SELECT nspname, relname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace
+SELECT nspname, relname, current_database() FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace
 WHERE strpos({}, relkind::text) > 0 AND nspname LIKE {} AND nspname !~ '^pg_' AND nspname <> 'information_schema'
 ORDER BY 1, 2)";
 
@@ -57,7 +57,7 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
   std::vector<TableName> tables;
   std::map<std::string, std::string> schemas;
   for (int row = 0; row < rows.size(); ++row) {
-    TableName table{rows.text(row, 0), rows.text(row, 1)};
+    TableName table{rows.text(row, 0), rows.text(row, 1), rows.text(row, 2)};
     if (!options.admits(table)) continue;
     if (const auto [other, is_new] = schemas.emplace(table.name, table.schema); !is_new) {
       return fatal(fmt::format("the tables {}.{} and {} would share a topic; set schema.pattern or a table list",

@@ -101,8 +101,13 @@ NumericMapping read_numeric_mapping(const Config& config) {
 
 }  // namespace
 
+std::vector<std::string> TableName::spellings() const {
+  const std::string quoted = postgres::quote_name(schema) + "." + postgres::quote_name(name);
+  return {full(), quoted, database + "." + full(), postgres::quote_name(database) + "." + quoted};
+}
+
 bool TableName::is_named_by(const std::string& entry) const {
-  return entry == name || entry == full() || entry == postgres::quote_name(schema) + "." + postgres::quote_name(name);
+  return entry == name || std::ranges::count(spellings(), entry) > 0;
 }
 
 const std::vector<std::string>& ColumnChoice::of(const TableName& table) const {
@@ -113,8 +118,13 @@ const std::vector<std::string>& ColumnChoice::of(const TableName& table) const {
 bool Options::admits(const TableName& table) const {
   const auto names_it = [&](const std::string& entry) { return table.is_named_by(entry); };
   const auto matches_it = [&](const Regex& pattern) { return matches(pattern, table); };
+  // Only exclusions try each spelling: an inclusion such as .*shop.* would admit every table of the database shop.
+  const auto excludes_it = [&](const Regex& pattern) {
+    return std::ranges::any_of(table.spellings(),
+                               [&](const std::string& text) { return pattern.matches(text).value_or(true); });
+  };
   return (whitelist.empty() || std::ranges::any_of(whitelist, names_it)) && std::ranges::none_of(blacklist, names_it) &&
-         (included.empty() || std::ranges::any_of(included, matches_it)) && std::ranges::none_of(excluded, matches_it);
+         (included.empty() || std::ranges::any_of(included, matches_it)) && std::ranges::none_of(excluded, excludes_it);
 }
 
 Options read_options(Config& config) {

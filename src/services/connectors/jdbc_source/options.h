@@ -16,9 +16,12 @@ namespace highwater::connect::jdbc_source {
 struct TableName {
   std::string schema;
   std::string name;
+  std::string database;
 
   std::string full() const { return schema + "." + name; }
-  // As an entry of table.whitelist: with or without the schema, or quoted.
+  // SCHEMA.TABLE and DATABASE.SCHEMA.TABLE, plain and quoted. Which one Confluent's source uses depends on its driver.
+  std::vector<std::string> spellings() const;
+  // As an entry of table.whitelist: the name alone, or a spelling.
   bool is_named_by(const std::string& entry) const;
 };
 

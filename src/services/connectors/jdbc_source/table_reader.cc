@@ -46,7 +46,7 @@ TaskResult<TableReader> TableReader::create(TableName table, const Options& opti
   TableReader reader(std::move(table), options, context);
   Json stored = context.offset(reader.partition_);
   // With newer drivers, Confluent's source also names the database. Before its version 5, it named only the table.
-  const std::string with_database = options.address.settings.at("dbname") + "." + reader.table_.full();
+  const std::string with_database = reader.table_.database + "." + reader.table_.full();
   for (const Json& other :
        {Json::object({{"protocol", "1"}, {"table", with_database}}), Json::object({{"table", reader.table_.name}})}) {
     if (!stored.is_null() || reader.table_.name.empty()) break;
