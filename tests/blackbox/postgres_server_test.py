@@ -3,7 +3,9 @@
 import os
 import shutil
 import subprocess
+import tempfile
 import unittest
+from unittest import mock
 
 from harness import BINARY
 
@@ -18,6 +20,12 @@ POSITION = "[0-9A-F]+/[0-9A-F]+"
 
 class Server(CaptureTest):
     binary = BINARY
+
+    @classmethod
+    def setUpClass(cls):
+        cls.workers_certificate = os.path.join(cls.enterClassContext(tempfile.TemporaryDirectory()), "worker.pem")
+        with mock.patch.dict(os.environ, PGSSLCERT=cls.workers_certificate, PGSSLKEY=cls.workers_certificate):
+            super().setUpClass()
 
     def begin(self, name, config=None):
         """A table whose row 1 is delivered."""
@@ -147,10 +155,17 @@ class Server(CaptureTest):
         self.database.stop()
         self.database.start()
         client = ours.issue("/CN=certified")
+        shutil.copy(client, self.workers_certificate)
+        os.chmod(self.workers_certificate, 0o600)
+        without_key = os.path.join(self.platform.folder, "public.pem")
+        subprocess.run(["openssl", "x509", "-in", client, "-out", without_key], check=True)
         config = {"database.user": "certified", "database.password": None, "database.sslmode": "verify-full", "database.sslrootcert": ours.certificate,
                   "database.sslcert": client, "database.sslkey": client}
         for change, cause in (({"database.sslrootcert": foreign.certificate}, "certificate verify failed"), ({"database.hostname": "localhost"}, "does not match host name"),
                               ({"database.sslcert": None, "database.sslkey": None}, "requires a valid client certificate"),
+                              ({"database.sslcert": without_key, "database.sslkey": None}, "private key file"),
+                              ({"database.sslcert": "", "database.sslkey": ""}, "requires a valid client certificate"),
+                              ({"database.sslkey": client + ":1"}, "must not contain a colon"),
                               (dict.fromkeys(("database.sslcert", "database.sslkey"), foreign.issue("/CN=certified")), "unknown ca")):
             self.move("secure", self.database, config | change)
             self.assertIn(cause, self.lab.wait_for_failure("secure"))

@@ -27,7 +27,7 @@ bool is_refused_login(std::string_view message) {
   return std::ranges::any_of(
       std::initializer_list<std::string_view>{
           " 28P01:", " 28000:", " 3D000:", " 42501:", " 22023:", "no password supplied", "certificate",
-          "does not support SSL", "invalid ssl", "alert unknown ca"},
+          "does not support SSL", "invalid ssl", "alert unknown ca", "private key"},
       has);
 }
 
@@ -69,9 +69,13 @@ TaskError Rows::error() const {
 
 TaskResult<Connection> Connection::open(Settings settings, const TaskContext& context,
                                         const ConnectionOptions& options) {
-  // The password file and the client certificate of the worker's account are not the connector's.
+  // The password file, certificate and key of the worker's account are not the connector's. libpq takes them for a
+  // setting that is missing or empty.
+  if (trim(settings["sslcert"]).empty()) settings["sslcert"] = "/dev/null/none";
+  if (trim(settings["sslkey"]).empty()) settings["sslkey"] = settings["sslcert"];
+  // libpq would load what precedes it as an engine of OpenSSL.
+  if (settings["sslkey"].contains(':')) return fatal("the path of the client's key must not contain a colon");
   settings.insert({{"passfile", "/dev/null/none"},
-                   {"sslcert", "/dev/null/none"},
                    {"gssencmode", "disable"},
                    {"client_encoding", "UTF8"},
                    {"application_name", "highwater-connect"},
