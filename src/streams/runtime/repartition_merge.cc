@@ -26,7 +26,19 @@ void RepartitionMerge::rank(std::size_t index) {
   }
 }
 
+// An earlier release tells no time and sends no watermarks. Its records would make those late that wait for it, so
+// each of them releases all before it.
+std::size_t RepartitionMerge::first_by_offset() const {
+  std::size_t found = 0;
+  for (std::size_t index = 1; index < lanes_.size(); ++index) {
+    const Lane& lane = lanes_[index];
+    if ((!lane.queue.empty() || lane.has_unread) && cursor_of(lane) < cursor_of(lanes_[found])) found = index;
+  }
+  return found;
+}
+
 std::size_t RepartitionMerge::lowest() const {
+  if (ranks_[0] != no_rank) return first_by_offset();
   std::size_t found = 0;
   Rank least = no_rank;
   for (std::size_t index = 0; index < ranks_.size(); ++index) {
@@ -51,7 +63,6 @@ void RepartitionMerge::add(std::span<const kafka::Received> records, std::size_t
     }
     if (!lane.is_following || record.offset < lane.next) continue;
     lane.has_unread = false;
-    // The records of an earlier release go first.
     if (is_known) lane.time = header->time;
     if (header && header->is_watermark) {
       if (is_known) take_watermark(lane, *header, now);

@@ -74,6 +74,7 @@ class RepartitionMerge {
 
   std::int64_t next_of(const Lane& lane) const { return lane.is_following ? std::max(lane.next, read_) : lane.next; }
   std::int64_t cursor_of(const Lane& lane) const;
+  std::size_t first_by_offset() const;
   std::size_t lowest() const;
   void rank(std::size_t index);
   void take_watermark(Lane& lane, const WriterTime& watermark, std::int64_t now);

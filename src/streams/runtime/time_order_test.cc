@@ -132,6 +132,25 @@ TEST_CASE("writers that have caught up delay nothing, unless they said so before
   CHECK((merge.position() == log.end() && merge.cursors().empty() && !merge.deadline()));
 }
 
+TEST_CASE("the records of an earlier release do not overtake those that wait for its watermarks") {
+  for (const std::size_t limit : {std::size_t{1}, std::size_t{1} << 20}) {
+    OrderedLog log;
+    RepartitionMerge merge({.writers = 3, .timeout_ms = 100}, 0, {}, 0);
+    std::string expected, actual;
+    for (std::int64_t time = 0; time <= 40; ++time) {
+      time % 5 == 0 ? log.write(std::nullopt, time) : log.record(static_cast<std::int32_t>(time % 2), time);
+      expected += fmt::format("{};", time);
+    }
+    for (int round = 0; round < 100; ++round) {
+      log.fetch(merge, 7, limit, 0);
+      for (; merge.front() != nullptr; merge.pop()) actual.append(*merge.front()->value).append(";");
+    }
+    CHECK(actual == expected);
+    // An earlier release that takes the task over knows only the offset.
+    CHECK((merge.position() == log.end() && merge.cursors().empty()));
+  }
+}
+
 TEST_CASE("with max.task.idle.ms, the first writer that gets input gives the others time") {
   OrderedLog log;
   RepartitionMerge merge({.writers = 2, .timeout_ms = 100, .max_idle_ms = 10}, 0, {}, 0);
