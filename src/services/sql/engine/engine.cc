@@ -208,6 +208,8 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
   if (defines_source(statement) && statement.conditional && catalog_.find_source(statement.name)) return command;
   HW_ASSIGN(command.partitions, choose_partitions(statement, command.query_id, environment));
+  // An earlier release would plan the join with the declared counts, and skip it if they differ.
+  if (!command.partitions.empty() && !statement.query->joins.empty()) command.format = Command::Format::with_functions;
   if (defines_source(statement)) {
     const Catalog current = with_partitions(catalog_, command.partitions);
     HW_ASSIGN(definition, located(define(statement, {current, properties, environment, effects}), statement.position));

@@ -11,7 +11,7 @@ namespace highwater::sql {
 namespace {
 
 struct EngineFixture final : Environment {
-  SqlResult<std::optional<TopicSettings>> describe_topic(const std::string&) override { return TopicSettings(); }
+  SqlResult<std::optional<TopicSettings>> describe_topic(const std::string&) override { return topic; }
   SqlResult<void> create_topic(const std::string&, const TopicSettings&) override { return {}; }
   RegistryPtr registry() override { return nullptr; }
 
@@ -28,6 +28,7 @@ struct EngineFixture final : Environment {
   }
 
   Engine engine;
+  TopicSettings topic;
 };
 
 std::string stream_named(const std::string& name) {
@@ -99,6 +100,12 @@ TEST_CASE("earlier releases stop only at the commands that they cannot apply") {
   CHECK(format("CREATE TYPE t AS INT;") == 1);
   CHECK(format("CREATE FUNCTION f() RETURNS INT RETURN 1;") == 3);
   CHECK(format("DROP FUNCTION IF EXISTS f;") == 3);
+  REQUIRE(fixture.run(stream_named("a")) + fixture.run(stream_named("b")) == "okok");
+  const char* join = "CREATE STREAM j AS SELECT a.k, b.v FROM a JOIN b WITHIN 1 SECOND ON a.k = b.k;";
+  CHECK(format(join) == 1);
+  ++fixture.topic.partitions;
+  CHECK(format(join) == 3);
+  CHECK(format("CREATE STREAM c AS SELECT * FROM a;") == 1);
 }
 
 }  // namespace highwater::sql
