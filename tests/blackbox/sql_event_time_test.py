@@ -120,6 +120,20 @@ class EventTime(TopicsTest):
         self.write("quiet", later, 1)
         self.assert_rows("SELECT n FROM closings;", [[n] for _, _, n in counts(events + later)])
 
+    def test_an_idle_window_waits_for_the_unmatched_records_of_an_idle_join_before_it(self):
+        self.start()
+        for name, events in (("asked", [("a", 0), ("b", 1)]), ("answered", [("a", 2)])):
+            self.declare(name, 1)
+            self.write(name, [{"item": item, "shop": 7, "ts": START + offset} for item, offset in events], 1)
+        select = ("SELECT q.shop AS shop, COUNT(*) AS n FROM asked q LEFT JOIN answered a WITHIN 1 SECOND GRACE PERIOD 0 SECONDS ON q.item = a.item"
+                  " WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 10 SECONDS) GROUP BY q.shop EMIT FINAL")
+        idle = EARLIEST | {"highwater.window.idle.close.ms": 100}
+        with self.subTest("push"):
+            self.assertEqual(self.rows(f"{select} LIMIT 1;", properties=idle), [[7, 2]])
+        query = self.create(f"CREATE TABLE questions AS {select};", idle)
+        self.assertEqual(self.rows("SELECT shop, n FROM questions EMIT CHANGES LIMIT 1;"), [[7, 2]])
+        self.assertEqual(self.explain(query)["lateRecords"], 0)
+
     def test_a_refused_result_is_skipped_or_named_and_its_neighbours_are_written_once(self):
         self.start()
         now = int(time.time() * 1000)

@@ -72,13 +72,23 @@ class LocalExecutorBody final : public TaskHost {
   Result<std::optional<Milliseconds>> close_idle_windows() {
     const std::int64_t idle = options_.idle_close.count();
     if (idle <= 0) return std::nullopt;
-    for (LocalTask* local : all_) {
-      if (!local->closes_at || *local->closes_at > now_) continue;
-      const std::optional<std::int64_t> next = local->task.close_windows(now_ - idle);
-      local->closes_at = next ? std::optional(*next + idle) : std::nullopt;
-      note_error(local->task);
+    // What one task emits may belong to the windows of a later one, which waits until that task is idle too.
+    int deepest = 0;
+    for (const auto& [index, part] : plan_.subtopologies) deepest = std::max(deepest, part.closing_depth);
+    for (int depth = 0; depth <= deepest; ++depth) {
+      for (LocalTask* local : all_) {
+        if (!local->closes_at || *local->closes_at > now_ || local->task.subtopology().closing_depth != depth) continue;
+        if (local->idle_waits > 0) {
+          --local->idle_waits;
+          local->closes_at = now_ + idle;
+          continue;
+        }
+        const std::optional<std::int64_t> next = local->task.close_windows(now_ - idle);
+        local->closes_at = next ? std::optional(*next + idle) : std::nullopt;
+        note_error(local->task);
+      }
+      HW_TRY(drain());
     }
-    HW_TRY(drain());
     std::optional<Milliseconds> delay;
     for (const LocalTask* local : all_)
       if (local->closes_at)
@@ -173,6 +183,7 @@ class LocalExecutorBody final : public TaskHost {
 
     Task task;
     std::optional<std::int64_t> closes_at;  // when a window may close without a record
+    int idle_waits = 0;                     // further idle times before that
   };
   using Tasks = std::deque<LocalTask>;  // of one subtopology, by partition; never empty
   struct Queued {
@@ -211,6 +222,7 @@ class LocalExecutorBody final : public TaskHost {
         local.task.process(input);
       }
       local.closes_at = now_ + options_.idle_close.count();
+      local.idle_waits = local.task.subtopology().closing_depth;
       note_error(local.task);
     }
     has_unflushed_ = options_.combines_updates;

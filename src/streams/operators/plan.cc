@@ -83,6 +83,26 @@ void describe_paths(Plan& plan) {
   }
 }
 
+void count_closing_depths(Plan& plan) {
+  struct Path {
+    int depth = 0;
+    bool closes = false;  // since the last topic
+  };
+  std::vector<Path> paths;                              // by node
+  std::vector<int> by_topic(plan.graph.topics.size());  // a repartition's sink precedes its source
+  for (const NodeSpec& node : plan.graph.nodes) {
+    Path own{node.topic && node.parents.empty() ? by_topic[*node.topic] : 0, node.closes_windows};
+    for (const NodeId parent : node.parents) {
+      const Path& before = paths[std::to_underlying(parent)];
+      own = {std::max(own.depth, before.depth), own.closes || before.closes};
+    }
+    if (node.topic && !node.parents.empty()) by_topic[*node.topic] = own.depth + (own.closes ? 1 : 0);
+    int& depth = plan.subtopologies.at(node.subtopology).closing_depth;
+    if (node.closes_windows) depth = std::max(depth, own.depth);
+    paths.push_back(own);
+  }
+}
+
 struct RepartitionEdge {
   std::int32_t writer = 0;
   std::int32_t reader = 0;
@@ -137,6 +157,7 @@ Result<Plan> Plan::create(const GraphBody& graph) {
     }
   }
   describe_paths(plan);
+  count_closing_depths(plan);
   choose_ordered_topics(plan);
   return plan;
 }

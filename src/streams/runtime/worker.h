@@ -39,6 +39,7 @@ class Worker final : public Job {
     TaskInputs inputs;
     std::optional<WatermarkSchedule> watermarks;  // while it is active, if it writes an ordered topic
     std::optional<std::int64_t> idle_at;          // when to close its windows, unless a record comes
+    int idle_waits = 0;                           // further idle times, in which the tasks before it close theirs
   };
   // What the tasks of a subtopology share.
   struct Part {
@@ -97,6 +98,7 @@ class Worker final : public Job {
   void note_activity(OwnedTask& owned, std::int64_t now) const;
   Result<bool> has_read_all(IdleCheck& check);
   void close_idle_windows();
+  void close_due_windows(const IdleCheck& check);
 
   // worker.cc: the processing loop
   void poll();

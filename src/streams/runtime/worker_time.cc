@@ -14,6 +14,7 @@ constexpr std::int64_t watermarks_per_ms = 20;  // of all tasks that write a top
 constexpr int coarse_run = 64;                  // the readers of an ordered topic restore the exact order
 constexpr std::int64_t min_idle_check_ms = 50;
 constexpr std::int64_t max_idle_check_ms = 5'000;
+constexpr std::int64_t idle_margin_ms = 1'000;  // for the check of another instance
 constexpr std::string_view late_hint = "Its records may now be late: see highwater.time.order.timeout.ms";
 
 // Cursors count unless the group's offset was moved back.
@@ -140,8 +141,10 @@ void Worker::serve_merges() {
 }
 
 void Worker::note_activity(OwnedTask& owned, std::int64_t now) const {
-  if (settings_.idle_close_ms > 0 && owned.shared->task->subtopology().closes_windows)
-    owned.idle_at = now + settings_.idle_close_ms;
+  const Subtopology& part = owned.shared->task->subtopology();
+  if (settings_.idle_close_ms == 0 || !part.closes_windows) return;
+  owned.idle_at = now + settings_.idle_close_ms;
+  owned.idle_waits = part.closing_depth;
 }
 
 // The topics are checked one after another, writers first, so that records on their way between two are not missed.
@@ -195,17 +198,38 @@ void Worker::close_idle_windows() {
     check.due = monotonic_ms() + delay;
     return run_again_in(delay);
   }
+  close_due_windows(check);
+  idle_check_.reset();
+  run_again_in(0);
+}
+
+// What one task emits here may belong to the windows of a later one. So a check serves only the depth that was due
+// first, and a later task first gives those before it, on any instance, the time to become idle.
+void Worker::close_due_windows(const IdleCheck& check) {
+  const auto turn_of = [](const auto& entry) {
+    const OwnedTask& owned = entry.second;
+    return std::pair(owned.shared->role == Role::active ? owned.idle_at.value_or(max_time) : max_time,
+                     owned.shared->task->subtopology().closing_depth);
+  };
+  const int depth = turn_of(*std::ranges::min_element(tasks_, {}, turn_of)).second;
   const std::int64_t limit = check.wall_clock - settings_.idle_close_ms;
-  for (auto& [id, owned] : tasks_) {
-    if (owned.shared->role != Role::active || owned.idle_at.value_or(max_time) > check.began_at) continue;
+  for (auto& entry : tasks_) {
+    if (const auto [due, own_depth] = turn_of(entry); due > check.began_at || own_depth != depth) continue;
+    OwnedTask& owned = entry.second;
+    if (owned.idle_waits > 0) {
+      --owned.idle_waits;
+      owned.idle_at = monotonic_ms() + settings_.idle_close_ms + settings_.commit_interval_ms + idle_margin_ms;
+      continue;
+    }
     const std::lock_guard lock(owned.shared->mutex);
     owned.idle_at = owned.shared->task->close_windows(limit).transform([&](std::int64_t next) {
       return check.began_at + std::clamp<std::int64_t>(next - limit, min_idle_check_ms, INT32_MAX);
     });
     has_uncommitted_work_ = true;
   }
-  idle_check_.reset();
-  run_again_in(0);
+  // The next check must find the results on the brokers.
+  const auto is_later = [&](const auto& entry) { return entry.second.closing_depth > depth; };
+  if (std::ranges::any_of(instance_.plan.subtopologies, is_later)) commit();
 }
 
 }  // namespace highwater::streams
