@@ -50,15 +50,15 @@ std::int64_t Task::prepare(std::size_t input, const kafka::Received& record) {
     source.event = source.node->read(record);
     if (source.event != nullptr) timestamp = std::max(timestamp, source.event->timestamp);
   }
-  return timestamp;
+  return timestamp <= latest_ordered_time_ ? timestamp : -1;
 }
 
 void Task::process(std::size_t input) {
   current_input_ = input;
   for (const PreparedSource& source : sources_[input]) {
     if (source.event == nullptr || error_) continue;
-    record_time_ = source.event->timestamp;
-    stream_time_ = std::max(stream_time_, record_time_);
+    if (source.event->timestamp <= latest_ordered_time_) record_time_ = source.event->timestamp;
+    stream_time_ = std::max(stream_time_, source.event->timestamp);
     source.node->forward(*source.event);
   }
   if (!punctuations_.empty()) punctuate(Clock::stream_time, stream_time_);

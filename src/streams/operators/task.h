@@ -125,8 +125,10 @@ class Task {
   std::optional<Error>& error() { return error_; }
   // Whether an input record caused the error before it could change a store, so that those before it can be committed.
   bool has_failed_cleanly() const { return has_failed_cleanly_; }
-  // The timestamp of the last input record.
+  // The timestamp of the last input record that has a place in the order of event time.
   std::int64_t record_time() const { return record_time_; }
+  // Records after this time have none: prepare() returns -1 for them, so they do not hold back those that follow.
+  void set_latest_ordered_time(std::int64_t time) { latest_ordered_time_ = time; }
   TaskCounters& counters() { return counters_; }
   void drop() { ++counters_.dropped; }
   void fail(std::string text);
@@ -159,6 +161,7 @@ class Task {
   std::list<Punctuation> punctuations_;               // a punctuator may schedule another
   std::int64_t stream_time_ = -1;
   std::int64_t record_time_ = -1;
+  std::int64_t latest_ordered_time_ = max_time;
   TaskCounters counters_;
   std::size_t current_input_ = 0;
   bool wants_commit_ = false;

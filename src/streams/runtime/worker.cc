@@ -103,6 +103,7 @@ bool Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
   for (OwnedTask* owned : active) {
     owned->inputs.buffers_all = aligns || owned->watermarks;
     refresh_lags(*owned);
+    limit_ordered_time(*owned);
     send_watermark(*owned, now);
   }
   if (is_paused_) return false;

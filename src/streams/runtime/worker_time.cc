@@ -103,6 +103,18 @@ void Worker::refresh_lags(OwnedTask& owned) {
     if (owned.inputs.buffers_all || input.merge) input.lag = consumer_->lag(input.partition).value_or(0);
 }
 
+// A record that is too far ahead for the repartition topics is filtered, skipped or fails the task. If it waited for
+// its time, the rest of its partition would be late. The inputs of a join keep their order, which decides what matches.
+void Worker::limit_ordered_time(OwnedTask& owned) {
+  if (!owned.watermarks || owned.inputs.partitions.size() > 1) return;
+  const std::lock_guard lock(owned.shared->mutex);
+  Task& task = *owned.shared->task;
+  std::int64_t latest = 0;
+  for (const std::size_t topic : task.subtopology().ordered_outputs)
+    latest = std::max(latest, writer_->latest_timestamp(topic));
+  task.set_latest_ordered_time(latest);
+}
+
 void Worker::send_watermark(OwnedTask& owned, std::int64_t now) {
   if (!owned.watermarks) return;
   const std::lock_guard lock(owned.shared->mutex);

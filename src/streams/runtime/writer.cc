@@ -84,6 +84,11 @@ Writer::KnownLimits& Writer::limits_of(std::size_t topic) {
   return entry->second;
 }
 
+std::int64_t Writer::latest_timestamp(std::size_t topic) {
+  const std::int64_t future_ms = limits_of(topic).limits.value_or(TopicLimits()).future_ms;
+  return wall_clock_ms() + std::min(future_ms, max_timestamp);
+}
+
 std::optional<Error> Writer::foresee_refusal(std::size_t topic, const kafka::Record& record) {
   KnownLimits& known = limits_of(topic);
   if (!known.limits || !known.limits->refusal(record, wall_clock_, codec_)) return std::nullopt;

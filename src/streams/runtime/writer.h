@@ -30,6 +30,8 @@ class Writer {
   Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key);
   Result<bool> read_global(std::size_t store, std::string_view key, std::string& value);
   bool needs_key(std::size_t topic) { return limits_of(topic).limits.value_or(TopicLimits()).needs_key; }
+  // The topic refuses later ones.
+  std::int64_t latest_timestamp(std::size_t topic);
   // For a record that cannot be skipped.
   void send_internal(const kafka::Record& record) { record_result(produce(record)); }
 
