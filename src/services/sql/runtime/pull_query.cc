@@ -196,7 +196,11 @@ class PullRun {
     };
     const auto response = forwarding.client.send(request);
     if (!continues_) return {};
-    if (result && !response) result = unavailable(response.error().text);
+    if (result && !response) {
+      const auto seconds = peer_silence_limit.count() / 1000;
+      result = unavailable(silence.has_passed() ? fmt::format("{} has sent nothing for {} s.", server, seconds)
+                                                : response.error().text);
+    }
     if (result && !response->ok()) {
       const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
