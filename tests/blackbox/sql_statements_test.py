@@ -59,7 +59,8 @@ class Statements(SqlTest):
         self.ksql(table("other", 4, "a INT PRIMARY KEY, b INT PRIMARY KEY", "FORMAT='JSON'"))
         self.platform.tool("produce", "other", "--keys", "|", "--partition", "3", input="".join(f'{{"b": 0, "a": {a}}}|{{"v": 1}}\n' for a in range(5)))
         self.ksql("DELETE FROM other WHERE a IN (0, 1, 2, 3, 9) AND b = 0;")
-        self.assertEqual(self.tombstones("other"), [f'{{"b": 0, "a": {a}}}, value: <null>, partition: 3' for a in range(4)])
+        self.assertEqual([line for line in self.tombstones("other") if '"b"' in line],
+                         [f'{{"b": 0, "a": {a}}}, value: <null>, partition: 3' for a in range(4)])
         self.assert_rows("SELECT a FROM other_all;", [[4]])
 
     def test_a_query_keeps_its_functions_over_a_restart(self):

@@ -29,13 +29,15 @@ class RowSearch {
     return {client::partition_of_key(as_bytes(key), partitions_), key};
   }
 
-  // Where the rows with the wanted keys are, or nothing if the sample has no unusual key.
-  SqlResult<std::optional<std::set<KeyPlace>>> run(Clients& clients) {
-    HW_ASSIGN(const auto ends, clients.end_of(topic_));
-    HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer());
+  // Adds the places of the wanted keys. It reads only a sample, unless that has an unusual key.
+  SqlResult<void> run(Clients& clients, const kafka::Partitions& partitions, std::set<KeyPlace>& places) {
+    // An open transaction must not hide the rows that follow it.
+    HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"isolation.level", "read_uncommitted"}}));
+    const auto ends = consumer.offsets_for(partitions, kafka::latest);
+    if (!ends) return read_error(ends.error());
     kafka::Partitions unread;
-    for (const auto& [partition, end] : ends)
-      if (end.offset > 0) unread.insert(partition);
+    for (const auto& [partition, end] : *ends)
+      if (end > 0) unread.insert(partition);
     if (const auto assigned = consumer.assign(unread); !assigned) return read_error(assigned.error());
     const Deadline deadline(search_limit);
     while (!unread.empty() && (has_unusual_key_ || keys_read_ < sampled_keys)) {
@@ -47,10 +49,11 @@ class RowSearch {
       if (!records) return read_error(records.error());
       for (const kafka::Received& record : *records) HW_TRY(visit(record));
       std::erase_if(unread, [&](const kafka::Partition& partition) {
-        return consumer.position(partition).value_or(-1) >= ends.at(partition).offset;
+        return consumer.position(partition).value_or(-1) >= ends->at(partition);
       });
     }
-    return has_unusual_key_ ? std::optional(found_) : std::nullopt;
+    places.merge(found_);
+    return {};
   }
 
  private:
@@ -68,11 +71,8 @@ class RowSearch {
     if (std::string usual; !has_unusual_key_)
       has_unusual_key_ = !codec_->encode(&key_, usual) || usual_place(usual) != place;
     if (!wanted_.contains(key_)) return {};
-    if (record.value) {
-      found_.insert(place);
-    } else {
-      found_.erase(place);
-    }
+    // A tombstone may belong to a transaction that is aborted, so it removes nothing here.
+    if (record.value) found_.insert(place);
     if (found_.size() <= max_tombstones) return {};
     return invalid(fmt::format("Nothing was deleted: the keys occur in more than {} forms.", max_tombstones));
   }
@@ -112,11 +112,9 @@ SqlResult<void> write_tombstones(const DeletedKeys& deleted, Clients& clients, c
   HW_ASSIGN(const kafka::Partitions partitions, clients.partitions_of(topic));
   if (partitions.empty()) return unavailable(fmt::format("Topic '{}' has no partitions yet.", topic));
   RowSearch search(deleted, registry, static_cast<std::int32_t>(partitions.size()));
-  if (placement == TombstonePlacement::searched) {
-    HW_ASSIGN(const auto found, search.run(clients));
-    if (found) return deliver_tombstones(*producer, topic, *found);
-  }
   std::set<KeyPlace> places;
+  if (placement == TombstonePlacement::searched) HW_TRY(search.run(clients, partitions, places));
+  // Also after a search: queries keep rows whose records the topic no longer has.
   for (const InsertedRecord& tombstone : tombstones) places.insert(search.usual_place(tombstone.key.value_or("")));
   return deliver_tombstones(*producer, topic, places);
 }

@@ -1,0 +1,79 @@
+"""Event time and DELETE on topics with a record from tomorrow, an open transaction or removed records."""
+
+import json
+import struct
+import time
+import unittest
+
+from sql_event_time_test import HOUR, RECORDS, WINDOW, counts, ten_days
+from sql_server_test import EARLIEST, eventually
+from sql_statements_test import table
+from sql_topics import TopicsTest
+
+from kafka_wire import Connection, crc32c, produce_when_led, record_batch, string
+
+
+def open_transaction(connection, topic):
+    """Writes a record without a key to partition 0. Returns a function that commits it."""
+    name = string(topic)
+
+    def producer():
+        connection.call(10, 1, name + b"\1")  # FindCoordinator
+        _, error, *given = connection.call(22, 0, name + struct.pack(">i", 600_000)).take("ihqh")  # InitProducerId
+        return None if error else given
+    given = eventually("a producer id", producer)
+    identity = name + struct.pack(">qh", *given)
+    partition = struct.pack(">i", 1) + name + struct.pack(">ii", 1, 0)
+    connection.call(24, 0, identity + partition)  # AddPartitionsToTxn
+    plain = record_batch([b"{}"], producer=(*given, 0))
+    tail = struct.pack(">h", 0x10) + plain[23:]  # the attribute of a transactional batch
+    batch = plain[:17] + struct.pack(">I", crc32c(tail)) + tail
+    connection.send(0, 3, name + struct.pack(">hi", -1, 60_000) + partition + struct.pack(">i", len(batch)) + batch)
+    assert connection.produced()[0] == 0
+    return lambda: connection.call(26, 0, identity + b"\1")  # EndTxn
+
+
+class Outliers(TopicsTest):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.connection = self.enterContext(Connection(self.platform.node.port))
+
+    def write_rows(self, topic, keys, *options):
+        self.platform.tool("produce", topic, "--keys", "|", *options, input="".join(f'{key}|{{"v": 1}}\n' for key in keys))
+
+    def test_records_from_tomorrow_that_are_filtered_or_skipped_make_no_others_late(self):
+        self.ksql("CREATE STREAM sales (shop INT, ts BIGINT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS=3);")
+        events, now = ten_days(RECORDS, 2), int(time.time() * 1000)
+        for partition, (place, count) in enumerate(((0, 1), (100, 70), (0, 0))):
+            own = events[partition::3]
+            own[place:place] = [{"shop": 0, "ts": now + 24 * HOUR}] * count
+            produce_when_led(self.connection, "sales", partition, [json.dumps(event).encode() for event in own])
+        for name, condition, fails in (("filtered", f"WHERE ts < {now}", True), ("skipped", "", False)):
+            self.create(f"CREATE TABLE {name} AS SELECT shop, COUNT(*) AS n FROM sales {WINDOW} {condition} GROUP BY shop;",
+                        EARLIEST | {"ksql.fail.on.production.error": fails})
+            self.assert_rows(f"SELECT shop, WINDOWSTART, n FROM {name};", counts(events))
+
+    def test_delete_finds_rows_behind_an_open_transaction(self):
+        self.topic("--create", "held", "--partitions", "4")
+        self.ksql(table("held", 4))
+        self.write_rows("held", "ab", "--partition", "0")
+        commit = open_transaction(self.connection, "held")
+        self.write_rows("held", "cdef", "--partition", "0")
+        self.ksql("DELETE FROM held WHERE k IN ('b', 'c', 'd', 'e');")
+        self.write_rows("held", "g", "--partition", "0")
+        commit()
+        self.assert_rows("SELECT k FROM held_all;", [["a"], ["f"], ["g"]])
+
+    def test_delete_removes_a_row_whose_record_the_topic_no_longer_has(self):
+        self.topic("--create", "aged", "--partitions", "1")
+        self.ksql(table("aged", 1, "k INT PRIMARY KEY", "FORMAT='JSON'"))
+        self.write_rows("aged", ["1", " 2"])
+        self.assert_rows("SELECT k FROM aged_all;", [[1], [2]])
+        self.remove_records("aged", 1)
+        self.ksql("DELETE FROM aged WHERE k = 1;")
+        self.assert_rows("SELECT k FROM aged_all;", [[2]])
+
+
+if __name__ == "__main__":
+    unittest.main()
