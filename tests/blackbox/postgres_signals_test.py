@@ -45,6 +45,22 @@ class Signals(CaptureTest):
         self.assertEqual([event["after"]["id"] for event in events if event["source"]["snapshot"] == "incremental"], [n for n in range(1, 96) if n != 90])
         self.assertEqual([event["op"] for event in events if event["op"] != "r"], ["d", "c"])
 
+    def test_an_incremental_snapshot_starts_again_when_the_order_of_its_key_changes(self):
+        self.database.run("CREATE TABLE retyped (id int PRIMARY KEY); INSERT INTO retyped SELECT generate_series(1, 120)")
+        self.database.run("ALTER DATABASE postgres SET enable_sort = off")  # so that only the fifth chunk reaches the lock
+        self.addCleanup(self.database.run, "ALTER DATABASE postgres RESET enable_sort")
+        self.listen("retyped")
+        self.wait_for_offset("retyped")
+        with self.database.transaction("SELECT pg_advisory_xact_lock(1)"):
+            gate = {"data-collection": "public.retyped", "filter": "CASE id::int WHEN 45 THEN pg_advisory_xact_lock_shared(1)::text = '' ELSE true END"}
+            self.signal("retyped", "execute-snapshot", {"data-collections": ["public.retyped"], "additional-conditions": [gate]})
+            self.lab.wait("four chunks", lambda: '"40"' in self.offset("retyped").get("snapshot_queue", ""))
+            self.database.run("ALTER TABLE retyped ALTER id TYPE text")
+        self.wait_for_log("incremental snapshot of public.retyped is complete")
+        self.database.run("INSERT INTO retyped VALUES (0)")
+        rows = self.lab.wait("the insert", lambda: (rows := self.rows("retyped", 1))[-1][0] == "c" and rows)
+        self.assertEqual({int(row["id"]) for _, row in rows}, set(range(121)))
+
     def test_rows_that_change_during_an_incremental_snapshot_end_with_their_last_values(self):
         self.database.run("CREATE TABLE busy (id int PRIMARY KEY, n int); INSERT INTO busy SELECT generate_series(1, 200), 0")
         self.listen("busy")

@@ -28,6 +28,10 @@ BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off; SE
 SELECT FROM {} LIMIT 0;
 SELECT {}, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0')";
 
+// The transactions that last altered the columns. Their types would not show an ALTER with USING.
+constexpr std::string_view definition_query =
+    "SELECT string_agg(xmin::text, ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = {} AND attname IN ({})";
+
 std::string quoted_list(const Texts& texts, std::string (*quote)(std::string_view), std::string_view suffix = {}) {
   std::string list;
   for (const std::string& text : texts) list += fmt::format("{}{}{}", list.empty() ? "" : ", ", quote(text), suffix);
@@ -180,12 +184,14 @@ TaskResult<std::string> IncrementalSnapshot::prepare_query(Chunk& chunk) {
   }
   const std::string key = quoted_list(order, postgres::quote_name);
   SnapshotProgress& progress = chunk.progress;
-  if (progress.columns != order) {
+  HW_ASSIGN(const postgres::Rows defined,
+            connection_->query(fmt::format(definition_query, relation.id, quoted_list(order, postgres::quote_text))));
+  if (progress.columns != order || progress.definition != defined.text(0, 0)) {
     HW_ASSIGN(const postgres::Rows end,
               connection_->query(fmt::format("SELECT {} FROM {} ORDER BY {} LIMIT 1", key, captured.source(),
                                              quoted_list(order, postgres::quote_name, " DESC"))));
     if (end.size() == 0) return "";
-    progress = {.columns = order};
+    progress = {.columns = order, .definition = defined.text(0, 0)};
     for (std::size_t i = 0; i < order.size(); ++i) progress.end.push_back(end.text(0, static_cast<int>(i)));
   }
   std::string conditions = fmt::format("({}) <= ({})", key, quoted_list(progress.end, postgres::quote_text));

@@ -66,7 +66,8 @@ SnapshotQueue SnapshotQueue::from_offset(const Json& offset) {
   const auto stored = Json::parse(offset["snapshot_queue"].text());
   if (!stored) return {.requests = debezium_requests(offset["incremental_snapshot_collections"].text())};
   const Json& state = *stored;
-  SnapshotQueue queue{.progress = {from_array(state["columns"]), from_array(state["last"]), from_array(state["end"])},
+  SnapshotQueue queue{.progress = {from_array(state["columns"]), from_array(state["last"]), from_array(state["end"]),
+                                   state["definition"].text()},
                       .is_paused = state["paused"].as_bool().value_or(false)};
   for (const Json& item : state["tables"].items())
     queue.requests.push_back({item.at(0).text(), item.at(1).text(), item.at(2).text()});
@@ -78,7 +79,8 @@ void SnapshotQueue::add_to(Json& offset) const {
   Json state = Json::object({{"paused", is_paused},
                              {"columns", to_array(progress.columns)},
                              {"last", to_array(progress.last)},
-                             {"end", to_array(progress.end)}});
+                             {"end", to_array(progress.end)},
+                             {"definition", progress.definition}});
   Json& tables = state.add("tables", Json::array());
   for (const SnapshotRequest& request : requests)
     tables.push(Json::array({request.table, request.condition, request.surrogate_key}));

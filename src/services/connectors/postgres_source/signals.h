@@ -30,6 +30,7 @@ struct SnapshotProgress {
   std::vector<std::string> columns;
   std::vector<std::string> last;  // empty before the first chunk
   std::vector<std::string> end;   // of the last row when the table was started; the stream has later ones
+  std::string definition;  // of the columns; after a change of their type or collation, the rows have another order
 };
 
 struct SnapshotQueue {
