@@ -17,6 +17,7 @@ class RowOrder {
   static Result<RowOrder> find(std::span<const ResultColumn> columns, const TableName& table, const Options& options);
 
   const ResultColumn& id_column() const { return id_column_; }
+  bool has_zone() const { return has_zone_; }
 
   // The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more columns.
   std::string query(const std::string& relation, const Position& from, std::int64_t bound) const;

@@ -8,6 +8,7 @@
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "services/connectors/jdbc_source/catalog.h"
+#include "services/connectors/jdbc_source/hidden_rows.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {
@@ -19,6 +20,17 @@ constexpr std::size_t cell_overhead_bytes = 24;
 constexpr std::int64_t start_margin_ms = 100;
 constexpr std::int64_t min_recheck_ms = 20;
 constexpr std::int64_t reported_wait_ms = 1000;
+constexpr std::size_t max_warnings = 16;
+
+// The OID of the sequence is 0 if there is none.
+constexpr char ids_query[] = R"(
+SELECT max({0}), min({0}),
+       CASE WHEN has_sequence_privilege(nullif({1}, 0)::oid, 'SELECT, USAGE') THEN pg_sequence_last_value({1}::oid) END,
+       (SELECT max(coalesce(pg_relation_filenode(refobjid),
+                            (SELECT min(pg_relation_filenode(relid)) FROM pg_partition_tree(refobjid))))
+        FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = {1}::oid AND refclassid = classid),
+       pg_relation_filenode({1}::oid)
+FROM {2})";
 
 std::string describe_transaction(const OpenTransaction& transaction) {
   return transaction.process.empty() ? "a prepared transaction" : "the transaction of process " + transaction.process;
@@ -56,11 +68,19 @@ TaskResult<TableReader> TableReader::create(TableName table, const Options& opti
   const auto position = Position::from_json(stored);
   if (!position) return fatal(fmt::format("Cannot read {}: {}", reader.title_, position.error().text));
   reader.delivered_ = *position;
+  reader.numbering_ = Numbering(IdStorage::from_text(stored[storage_member].text()));
   return reader;
 }
 
 void TableReader::warn_once(const std::string& text) {
-  if (std::exchange(last_warning_, text) != text) context_->log().warn("{}", text);
+  if (warnings_.size() == max_warnings) warnings_.clear();
+  if (!text.empty() && warnings_.insert(text).second) context_->log().warn("{}", text);
+}
+
+void TableReader::store_offset(SourceBatch& batch) const {
+  Json offset = delivered_.to_json();
+  if (numbering_.storage().sequence_file != 0) offset.add(storage_member, numbering_.storage().to_text());
+  batch.offsets.push_back({partition_, std::move(offset)});
 }
 
 // -- The start of a pass --
@@ -94,11 +114,17 @@ TaskResult<> TableReader::describe(postgres::Connection& connection) {
     columns.error().text.insert(0, fmt::format("Cannot read {}: ", title_));
     return std::unexpected(std::move(columns.error()));
   }
+  HW_ASSIGN(const std::string secured, check_row_security(connection));
+  warn_once(secured);
   if (format_ && format_->columns() == *columns) return {};
   if (!options_->is_bulk()) {
     auto order = RowOrder::find(*columns, table_, *options_);
     if (!order) return fatal(fmt::format("Cannot read {}: {}", title_, order.error().text));
     order_ = std::move(*order);
+  }
+  if (options_->uses_time && !order_->has_zone()) {
+    HW_ASSIGN(const std::string shifted, check_time_zone(connection, *options_));
+    warn_once(shifted);
   }
   format_.emplace(table_.name, std::move(*columns), *options_);
   for (const ResultColumn& column : format_->left_out()) {
@@ -112,7 +138,7 @@ TaskResult<std::optional<std::int64_t>> TableReader::safe_bound(postgres::Connec
                                                                 std::int64_t now_ms) {
   obstacle_.clear();
   const bool by_time = options_->uses_time;
-  HW_ASSIGN(const auto bound, by_time ? current_time(connection, batch) : highest_new_id(connection));
+  HW_ASSIGN(const auto bound, by_time ? current_time(connection, batch) : highest_new_id(connection, batch));
   if (!bound) return std::nullopt;
   HW_ASSIGN(std::vector<OpenTransaction> open, list_open_transactions(connection, *options_));
   // One that writes later gets higher ids, but its now() is the time at which it began.
@@ -138,40 +164,41 @@ TaskResult<std::optional<std::int64_t>> TableReader::current_time(postgres::Conn
   if (!delivered_.time_us && options_->initial_time_ms) {
     delivered_ = {.time_us = *options_->initial_time_ms < 0 ? *now_us : *options_->initial_time_ms * 1000};
     // A restart must not take a later time.
-    batch.offsets.push_back({partition_, delivered_.to_json()});
+    store_offset(batch);
     context_->request_commit();
   }
+  if (delivered_.time_us > now_us)
+    warn_once(fmt::format("The offset of {} is ahead of the server's clock. Rows before it are not read", title_));
   return *now_us - ((options_->delay_ms + start_margin_ms) * 1000);
 }
 
-TaskResult<std::optional<std::int64_t>> TableReader::highest_new_id(postgres::Connection& connection) {
+TaskResult<std::optional<std::int64_t>> TableReader::highest_new_id(postgres::Connection& connection,
+                                                                    SourceBatch& batch) {
   const ResultColumn& column = order_->id_column();
-  const std::string last_issued = column.sequence == 0 || table_.name.empty()
-                                      ? "NULL"
-                                      : fmt::format(
-                                            "CASE WHEN has_sequence_privilege({0}::oid, 'SELECT, USAGE') "
-                                            "THEN pg_sequence_last_value({0}::oid::regclass) END",
-                                            column.sequence);
   HW_ASSIGN(const postgres::Rows rows,
-            connection.query(
-                fmt::format("SELECT max({}), {} FROM {}", postgres::quote_name(column.name), last_issued, relation_)));
+            connection.query(fmt::format(ids_query, postgres::quote_name(column.name), column.sequence, relation_)));
   if (rows.is_null(0, 0)) return std::nullopt;
   const auto highest = whole_number<std::int64_t>(rows.text(0, 0));
   if (!highest)
     return fatal(fmt::format("Cannot read {}: {} is no 64-bit integer", title_, rows.text(0, 0).substr(0, 40)));
-  if (!delivered_.id || *highest > *delivered_.id) return highest;
-  if (*highest == *delivered_.id || table_.name.empty()) return std::nullopt;
-  // Either the newest rows were deleted, or the ids began again.
-  const auto issued = whole_number<std::int64_t>(rows.text(0, 1));
-  if (issued && *issued >= *highest && *issued < *delivered_.id) {
+  const IdRange ids{.lowest = rows.integer(0, 1),
+                    .highest = *highest,
+                    .issued = whole_number<std::int64_t>(rows.text(0, 2)),
+                    .storage = {rows.integer(0, 3), rows.integer(0, 4), column.type}};
+  const bool has_moved = ids.storage != numbering_.storage() && column.sequence != 0;
+  if (const auto followed = numbering_.follow(ids, delivered_.id); !followed) {
     return fatal(
-        fmt::format("Cannot read {}: the offset is {}, but its sequence is at {}, so the table was restarted or "
-                    "restored; reset the connector's offsets",
-                    title_, *delivered_.id, *issued));
+        fmt::format("Cannot read {0}: the offset is {1}, but {2}, so the table was restarted or restored; reset the "
+                    "connector's offsets, or PATCH this one to the last id that is delivered",
+                    title_, *delivered_.id, followed.error().text));
   }
-  if (!issued || *issued < *highest) {
-    warn_once(fmt::format("All ids of {} are below the offset {}. If they began again, reset the connector's offsets",
-                          title_, *delivered_.id));
+  if (!delivered_.id) return highest;
+  if (has_moved) store_offset(batch);
+  if (*highest > *delivered_.id) return highest;
+  // The newest rows may have been deleted, or have left a query's result.
+  if (ids.issued ? *ids.issued < *delivered_.id : *highest < *delivered_.id && !table_.name.empty()) {
+    warn_once(fmt::format("The {} of {} are below the offset. If they began again, reset the connector's offsets",
+                          ids.issued ? "next ids" : "ids", title_));
   }
   return std::nullopt;
 }
@@ -197,7 +224,7 @@ TaskResult<bool> TableReader::read(postgres::Connection& connection, SourceBatch
     HW_TRY(append_row(position, batch));
     row_ = postgres::Rows();
   }
-  if (delivered_ != before) batch.offsets.push_back({partition_, delivered_.to_json()});
+  if (delivered_ != before) store_offset(batch);
   if (goes_on) return true;
   due_ms_ = now_ms + options_->poll_interval_ms;
   HW_TRY(connection.execute("COMMIT"));

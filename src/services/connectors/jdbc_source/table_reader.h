@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "services/connectors/jdbc_source/late_commits.h"
+#include "services/connectors/jdbc_source/numbering.h"
 #include "services/connectors/jdbc_source/row_order.h"
 
 namespace highwater::connect::jdbc_source {
@@ -29,13 +31,14 @@ class TableReader {
   TableReader(TableName table, const Options& options, SourceContext& context);
 
   TaskResult<> describe(postgres::Connection& connection);
-  TaskResult<std::optional<std::int64_t>> highest_new_id(postgres::Connection& connection);
+  TaskResult<std::optional<std::int64_t>> highest_new_id(postgres::Connection& connection, SourceBatch& batch);
   TaskResult<std::optional<std::int64_t>> current_time(postgres::Connection& connection, SourceBatch& batch);
   TaskResult<std::optional<std::int64_t>> safe_bound(postgres::Connection& connection, SourceBatch& batch,
                                                      std::int64_t now_ms);
   // Puts the next row into row_ and cells_. False at the end.
   TaskResult<bool> fetch(postgres::Connection& connection);
   TaskResult<> append_row(const std::optional<Position>& position, SourceBatch& batch);
+  void store_offset(SourceBatch& batch) const;
   void warn_once(const std::string& text);
 
   TableName table_;
@@ -45,12 +48,13 @@ class TableReader {
   std::string relation_;  // what follows FROM
   Json partition_;
 
-  Position delivered_;  // no row up to it is missing from the batches
-  Position current_;    // of the last row in a batch; more rows may have it
+  Position delivered_;   // no row up to it is missing from the batches
+  Position current_;     // of the last row in a batch; more rows may have it
+  Numbering numbering_;  // only with mode=incrementing
   LateCommits late_commits_;
   std::int64_t due_ms_ = 0;
   std::string obstacle_;
-  std::string last_warning_;
+  std::set<std::string> warnings_;  // that were logged
 
   std::optional<RowFormat> format_;
   std::optional<RowOrder> order_;  // none with mode=bulk

@@ -1,0 +1,39 @@
+#include "services/connectors/jdbc_source/hidden_rows.h"
+
+#include <fmt/core.h>
+
+#include "foundation/base/try.h"
+
+namespace highwater::connect::jdbc_source {
+namespace {
+
+// The tables behind a query are those that this transaction has locked.
+constexpr char secured_query[] = R"(
+SELECT string_agg(DISTINCT relation::regclass::text, ', ') FROM pg_locks
+WHERE pid = pg_backend_pid() AND relation >= 16384 AND row_security_active(relation))";
+
+// The transaction itself has UTC.
+constexpr char zone_query[] = R"(
+SELECT reset_val, extract(epoch FROM now())::int8,
+       extract(epoch FROM (now() AT TIME ZONE reset_val) - (now() AT TIME ZONE 'UTC'))::int8
+FROM pg_settings WHERE name = 'TimeZone')";
+
+}  // namespace
+
+TaskResult<std::string> check_row_security(postgres::Connection& connection) {
+  HW_ASSIGN(const postgres::Rows rows, connection.query(secured_query));
+  if (rows.is_null(0, 0)) return "";
+  return fmt::format("Row-level security on {} may hide rows from the connector's user. To read all, give it BYPASSRLS",
+                     rows.text(0, 0));
+}
+
+TaskResult<std::string> check_time_zone(postgres::Connection& connection, const Options& options) {
+  HW_ASSIGN(const postgres::Rows rows, connection.query(zone_query));
+  if (options.zone.offset_at(rows.integer(0, 1) * 1000) == rows.integer(0, 2)) return "";
+  return fmt::format(
+      "The server's time zone is not db.timezone. If the timestamp columns have the server's time, rows are delayed "
+      "or missed; then set db.timezone={}",
+      rows.text(0, 0));
+}
+
+}  // namespace highwater::connect::jdbc_source
