@@ -54,6 +54,16 @@ class Outliers(TopicsTest):
                         EARLIEST | {"ksql.fail.on.production.error": fails})
             self.assert_rows(f"SELECT shop, WINDOWSTART, n FROM {name};", counts(events))
 
+    def test_steady_traffic_holds_back_a_record_from_the_future_for_a_limited_time(self):
+        self.sql.kill()
+        self.sql = self.start({"ksql.streams.highwater.time.order.timeout.ms": 500})
+        self.ksql(table("rates", 1) + "CREATE STREAM calls (k STRING KEY, v INT) WITH (KAFKA_TOPIC='calls', VALUE_FORMAT='JSON', PARTITIONS=1);"
+                  f"INSERT INTO rates (ROWTIME, k, v) VALUES ({int(time.time() * 1000) + HOUR // 2}, 'ahead', 1);")
+        query = self.create("CREATE STREAM rated AS SELECT c.k AS k, r.v AS v FROM calls c JOIN rates r ON c.k = r.k;", {"max.task.idle.ms": HOUR})
+        eventually("a joined row", lambda: self.insert("calls", [("a", 0)]) or self.insert("rates", [("a", 7)])
+                   or self.rows("SELECT v FROM rated LIMIT 1;") == [[7]])
+        self.await_warning(query, "records from the future")
+
     def test_delete_finds_rows_behind_an_open_transaction(self):
         self.topic("--create", "held", "--partitions", "4")
         self.ksql(table("held", 4))

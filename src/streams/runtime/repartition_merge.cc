@@ -20,9 +20,11 @@ RepartitionMerge::RepartitionMerge(Options options, std::int64_t start, const Cu
 void RepartitionMerge::rank(std::size_t index) {
   const Lane& lane = lanes_[index];
   if (!lane.queue.empty()) {
-    ranks_[index] = 2 * static_cast<Rank>(lane.queue.front_time() + 1);
+    ranks_[index] = 2 * static_cast<Rank>(future_.order_of(lane.queue.front_time()) + 1);
+  } else if (lane.has_unread) {
+    ranks_[index] = 2 * static_cast<Rank>(future_.order_of(lane.time) + 1) + 1;
   } else {
-    ranks_[index] = lane.is_awaited() || lane.has_unread ? 2 * static_cast<Rank>(lane.time + 1) + 1 : no_rank;
+    ranks_[index] = lane.is_awaited() ? 2 * static_cast<Rank>(lane.time + 1) + 1 : no_rank;
   }
 }
 
@@ -104,6 +106,7 @@ const kafka::Received* RepartitionMerge::front() {
 void RepartitionMerge::pop() {
   const std::size_t index = std::exchange(front_, std::nullopt).value();
   RecordQueue& queue = lanes_[index].queue;
+  popped_time_ = queue.front_time();
   bytes_ -= queue.bytes();
   queue.pop();
   bytes_ += queue.bytes();
@@ -168,6 +171,17 @@ std::vector<std::int32_t> RepartitionMerge::expire(std::int64_t now, std::int64_
   }
   awaited_.reset();
   return expired;
+}
+
+bool RepartitionMerge::expire_future(std::int64_t wall_clock, std::int64_t now) {
+  FutureWait::Times times{.processed = popped_time_, .wall_clock = wall_clock};
+  for (const Lane& lane : lanes_)
+    if (!lane.queue.empty() || lane.has_unread)
+      times.waiting = std::max(times.waiting, lane.queue.empty() ? lane.time : lane.queue.front_time());
+  const bool ends = future_.expire(times, now, options_.timeout_ms);
+  if (future_.has_ended())
+    for (std::size_t index = 0; index < lanes_.size(); ++index) rank(index);
+  return ends;
 }
 
 std::int64_t RepartitionMerge::cursor_of(const Lane& lane) const {

@@ -10,6 +10,7 @@
 #include <span>
 #include <vector>
 
+#include "streams/runtime/future_wait.h"
 #include "streams/runtime/record_queue.h"
 #include "streams/runtime/watermarks.h"
 
@@ -44,8 +45,13 @@ class RepartitionMerge {
   // counts as silent until the partition is read to its `end`.
   std::vector<std::int32_t> expire(std::int64_t now, std::int64_t end);
   std::optional<std::int64_t> deadline() const;
+  // As FutureWait::expire().
+  bool expire_future(std::int64_t wall_clock, std::int64_t now);
   // After a pause, in which nothing was read.
-  void restart_timeout() { awaited_.reset(); }
+  void restart_timeout() {
+    awaited_.reset();
+    future_.restart();
+  }
 
   // All records before it were processed.
   std::int64_t position() const;
@@ -91,6 +97,8 @@ class RepartitionMerge {
   std::optional<std::size_t> awaited_;  // the lane that has had the lowest rank, and no record, since awaited_since_
   std::int64_t awaited_since_ = 0;
   std::optional<std::int64_t> held_until_;
+  std::int64_t popped_time_ = -1;
+  FutureWait future_;
 };
 
 }  // namespace highwater::streams

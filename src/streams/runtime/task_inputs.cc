@@ -8,14 +8,14 @@ namespace {
 // With fewer unprocessed records a task keeps up, and its readers do not wait for it.
 constexpr std::int64_t min_backlog = 1'000;
 
-bool prepare_front(Task& task, TaskInput& input) {
+}  // namespace
+
+bool TaskInputs::prepare_front(Task& task, TaskInput& input) const {
   if (input.front_timestamp) return true;
   const kafka::Received* record = input.front();
-  if (record != nullptr) input.front_timestamp = task.prepare(input.index, *record);
+  if (record != nullptr) input.front_timestamp = future_.order_of(task.prepare(input.index, *record));
   return record != nullptr;
 }
-
-}  // namespace
 
 void TaskInputs::add(Task& task, TaskInput& input, std::span<const kafka::Received> records, std::size_t limit,
                      std::int64_t now, TimeSlice slice) {
@@ -74,6 +74,19 @@ TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64
     if (slice.is_over()) break;
   }
   return Outcome::has_more;
+}
+
+bool TaskInputs::expire_future(const Task& task, std::int64_t wall_clock, std::int64_t now, std::int64_t timeout_ms) {
+  bool ends = false;
+  FutureWait::Times times{.processed = task.record_time(), .wall_clock = wall_clock};
+  for (TaskInput& input : partitions) {
+    if (input.merge && input.merge->expire_future(wall_clock, now)) ends = true;
+    times.waiting = std::max(times.waiting, input.front_timestamp.value_or(-1));
+  }
+  if (!future_.expire(times, now, timeout_ms)) return ends;
+  for (TaskInput& input : partitions)
+    if (input.front_timestamp) input.front_timestamp = future_.order_of(*input.front_timestamp);
+  return true;
 }
 
 std::int64_t TaskInputs::next_time(Task& task) {

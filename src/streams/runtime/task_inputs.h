@@ -66,6 +66,11 @@ class TaskInputs {
     return idle_since_ ? std::optional(*idle_since_ + max_idle_ms) : std::nullopt;
   }
 
+  // As FutureWait::expire(), also for the merges.
+  bool expire_future(const Task& task, std::int64_t wall_clock, std::int64_t now, std::int64_t timeout_ms);
+  // After a pause or a new assignment.
+  void restart_timeout() { future_.restart(); }
+
   // The timestamp of the next record; that of the last one while it is being fetched; max_time if none is known to
   // come.
   std::int64_t next_time(Task& task);
@@ -73,9 +78,11 @@ class TaskInputs {
   WatermarkSchedule::Progress progress(Task& task);
 
  private:
+  bool prepare_front(Task& task, TaskInput& input) const;
   std::optional<Outcome> must_wait(const TaskInput& next, std::int64_t now, std::int64_t max_idle_ms);
 
   std::optional<std::int64_t> idle_since_;
+  FutureWait future_;
 };
 
 }  // namespace highwater::streams

@@ -104,6 +104,7 @@ bool Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
     owned->inputs.buffers_all = aligns || owned->watermarks;
     refresh_lags(*owned);
     limit_ordered_time(*owned);
+    expire_future(*owned, now);
     send_watermark(*owned, now);
   }
   if (is_paused_) return false;

@@ -93,6 +93,7 @@ class Worker final : public Job {
   bool is_aligned(std::int32_t subtopology);
   bool process_aligned(std::int32_t subtopology, std::span<OwnedTask* const> tasks, std::int64_t now);
   void limit_ordered_time(OwnedTask& owned);
+  void expire_future(OwnedTask& owned, std::int64_t now);
   void refresh_lags(OwnedTask& owned);
   void send_watermark(OwnedTask& owned, std::int64_t now);
   void serve_merges();

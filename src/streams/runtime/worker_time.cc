@@ -65,8 +65,10 @@ void Worker::start_time_order(OwnedTask& owned) {
 
 void Worker::restart_timeouts() {
   for (auto& [index, part] : parts_) part.alignment.restart_timeout();
-  for (const auto& [partition, entry] : active_inputs_)
+  for (const auto& [partition, entry] : active_inputs_) {
+    entry.first->inputs.restart_timeout();
     if (entry.second->merge) entry.second->merge->restart_timeout();
+  }
 }
 
 bool Worker::is_aligned(std::int32_t subtopology) {
@@ -113,6 +115,15 @@ void Worker::limit_ordered_time(OwnedTask& owned) {
   for (const std::size_t topic : task.subtopology().ordered_outputs)
     latest = std::max(latest, writer_->latest_timestamp(topic));
   task.set_latest_ordered_time(latest);
+}
+
+void Worker::expire_future(OwnedTask& owned, std::int64_t now) {
+  if (is_paused_) return;
+  const std::lock_guard lock(owned.shared->mutex);
+  const Task& task = *owned.shared->task;
+  if (!owned.inputs.expire_future(task, wall_clock_ms(), now, settings_.order_timeout_ms)) return;
+  instance_.warn(fmt::format("Task {}_{} no longer holds back records from the future. {}", task.options().subtopology,
+                             task.options().partition, late_hint));
 }
 
 void Worker::send_watermark(OwnedTask& owned, std::int64_t now) {
