@@ -2,12 +2,14 @@
 
 import collections
 import json
+import re
 import subprocess
 import unittest
 from pathlib import Path
 
 from page_runner import PageTest, commands_of
 
+from services import Http
 from waiting import PATIENCE, until
 
 
@@ -26,6 +28,15 @@ class Tour(PageTest):
         expected = collections.Counter(json.loads(line)["section"] for line in posted) + collections.Counter(food=1)
         self.assertRegex(output, rf"libs\W+{expected['libs']}\b")
         until(PATIENCE, "every section's count", lambda: self.written_counts() == expected)
+        self.assertEqual(self.rows_of_the_last_step(), [{"columns": ["food", "food", count]} for count in (1, 2)])
+
+    def rows_of_the_last_step(self):
+        """It reads the table from the beginning. A second package is newer than all other changes, so its row ends the result."""
+        (query,) = re.findall(r"`(SELECT .* EMIT CHANGES);`", (Path(__file__).parents[2] / "docs/tour.md").read_text(encoding="utf-8"))
+        with Http(self.urls[8088]).open("POST", "/query", {"ksql": f"{query} LIMIT 2;"}) as response:
+            package = {"name": "rice", "version": "1", "section": "food", "installed_kib": 1}
+            self.assertEqual(Http(self.urls[8082]).post("/events/packages?key_field=name", package).status, 200)
+            return [item["row"] for item in json.load(response) if "row" in item]
 
     def written_counts(self):
         lines = Path(f"{self.data}-services/connect/sections.jsonl").read_text().split("\n")[:-1]
