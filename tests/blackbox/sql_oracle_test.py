@@ -24,7 +24,7 @@ class Oracle(unittest.TestCase):
         self.check(Scenario(1, Arrival.PAUSED))
 
     def test_partitions_that_are_days_apart(self) -> None:
-        self.check(Scenario(1, Arrival.SKEWED))
+        self.check(Scenario(7, Arrival.SKEWED))
 
 
 if __name__ == "__main__":
