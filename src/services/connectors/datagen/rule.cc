@@ -146,10 +146,10 @@ Result<void> read_options(const Node& type, const Json& options, Rule& rule) {
   for (const Json& option : options.items())
     holder[0].fields.push_back({.name = "options", .type = &type, .default_json = option});
   if (!serde::avro::encode_defaults(holder)) return failure("the options are too large");
-  for (serde::avro::RecordField& field : holder[0].fields) {
+  for (const serde::avro::RecordField& field : holder[0].fields) {
     if (!field.default_bytes)
       return failure(fmt::format("option {} is no value of the type {}", rule.options.size() + 1, type.full_name));
-    rule.options.push_back(type.kind == Kind::string ? field.default_json->text() : std::move(*field.default_bytes));
+    rule.options.push_back(type.kind == Kind::string ? field.default_json->text() : *field.default_bytes);
   }
   return {};
 }
