@@ -124,16 +124,27 @@ streams::Transform row_exploder(const ExplodeStep& step, const ProcessingLog& lo
   };
 }
 
-streams::Joiner row_joiner(const JoinStep& step, std::size_t left_width, std::size_t right_width) {
+SourceSet missing_sources(const Row& row, std::size_t width) {
+  return row.size() > width && !row[width].is_null() ? static_cast<SourceSet>(row[width].as_int()) : 0;
+}
+
+streams::Joiner row_joiner(const JoinStep& step, std::size_t left_width, std::size_t right_width,
+                           const MissingSources& missing) {
   // A RIGHT join runs as a LEFT join with its inputs exchanged.
-  return [row = Row(left_width + right_width + (step.appends_key ? 1 : 0)), left_width, right_width,
+  return [row = Row(), width = left_width + right_width + (step.appends_key ? 1 : 0), left_width, right_width, missing,
           exchanged = step.join.kind == JoinKind::right](const Event& event, const void* left,
                                                          const void* right) mutable -> const void* {
     if (exchanged) std::swap(left, right);
+    SourceSet absent = left != nullptr ? missing_sources(row_at(left), left_width) : missing.joined - 1;
+    if (left != nullptr && (absent & missing.tested) != 0) right = nullptr;
+    if (right == nullptr) absent |= missing.joined;
+    absent &= missing.tested_later;
+    row.resize(width);
     const std::span<Value> all = row;
     copy_or_clear(left, all.first(left_width));
     copy_or_clear(right, all.subspan(left_width, right_width));
     copy_or_clear(event.key, all.subspan(left_width + right_width));
+    if (absent != 0) row.push_back(Value::int64(static_cast<std::int64_t>(absent)));
     return &row;
   };
 }

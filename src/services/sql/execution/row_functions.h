@@ -15,7 +15,20 @@ streams::Predicate row_predicate(const BoundExpr& predicate, const ProcessingLog
 // Returns null for a null key.
 streams::Mapper key_selector(const RekeyStep& step, const ProcessingLog& log);
 streams::Transform row_exploder(const ExplodeStep& step, const ProcessingLog& log);
-streams::Joiner row_joiner(const JoinStep& step, std::size_t left_width, std::size_t right_width);
+
+// Bit i stands for source i of a query.
+using SourceSet = std::uint64_t;
+
+// An outer join leaves the columns of a missing source NULL, but its record keeps the key. A later join on such a
+// column compares keys, so the row lists the sources that it lacks, in one more value after its columns.
+struct MissingSources {
+  SourceSet joined = 0;        // the right side of this join
+  SourceSet tested = 0;        // a left row without this source has no partner
+  SourceSet tested_later = 0;  // what the result must list
+};
+SourceSet missing_sources(const Row& row, std::size_t width);
+streams::Joiner row_joiner(const JoinStep& step, std::size_t left_width, std::size_t right_width,
+                           const MissingSources& missing);
 
 // These three share the object that holds a group's state. An aggregate that fails, such as a sum that overflows, fails
 // the query before the record is committed.

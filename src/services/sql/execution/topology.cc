@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "services/sql/execution/row_functions.h"
 #include "services/sql/execution/source_reader.h"
@@ -78,9 +79,31 @@ class EmptyCodec final : public RowCodec {
   streams::Result<bool> decode(std::string_view, void*) override { return true; }
 };
 
+// By join.
+std::vector<MissingSources> find_missing_sources(const Analysis& analysis) {
+  static_assert(max_joins < 63);
+  std::vector<MissingSources> result;
+  SourceSet optional = 0;
+  for (const AnalyzedJoin& join : analysis.joins) {
+    MissingSources own{.joined = SourceSet{2} << result.size()};
+    // A table cannot have two rows without a partner under one key.
+    if (join.left_is_key && (join.strategy != JoinStrategy::table_table || join.kind != JoinKind::outer)) {
+      const auto source =
+          std::ranges::find(analysis.sources, columns_in({join.left})[0]->qualifier, &AliasedSource::alias);
+      own.tested = optional & (SourceSet{1} << (source - analysis.sources.begin()));
+    }
+    for (MissingSources& earlier : result) earlier.tested_later |= own.tested;
+    if (join.kind == JoinKind::left || join.kind == JoinKind::outer) optional |= own.joined;
+    if (join.kind == JoinKind::right || join.kind == JoinKind::outer) optional |= own.joined - 1;
+    result.push_back(own);
+  }
+  return result;
+}
+
 class TopologyBuilder {
  public:
-  TopologyBuilder(const Plan& plan, const ExecutionContext& context) : plan_(plan), context_(context) {}
+  TopologyBuilder(const Plan& plan, const ExecutionContext& context)
+      : plan_(plan), context_(context), missing_(find_missing_sources(plan.analysis)) {}
 
   SqlResult<Topology> persistent(const Source& target) {
     HW_TRY(add_steps());
@@ -154,7 +177,23 @@ class TopologyBuilder {
     const Partitioning& by = step.partitioning;
     const CodecPtr key =
         by.source && by.is_reproducible() ? topic_format(*by.source, nullptr).key : internal_codec(step.key_width);
-    return with_window({key, internal_codec(step.width)}, by.window);
+    return with_window({key, internal_codec(step.width + (lists_missing_sources(step) ? 1 : 0))}, by.window);
+  }
+
+  const MissingSources& missing_at(const Step& join) const {
+    const auto is_join = [](const Step& step) { return std::holds_alternative<JoinStep>(step.operation); };
+    return missing_[static_cast<std::size_t>(std::count_if(plan_.steps.data(), &join, is_join))];
+  }
+
+  bool lists_missing_sources(const Step& step) const {
+    if (std::holds_alternative<JoinStep>(step.operation)) return missing_at(step).tested_later != 0;
+    return !step.inputs.empty() && lists_missing_sources(plan_.steps[step.inputs[0]]);
+  }
+
+  NodeId filter_stream(NodeId stream, streams::Predicate keep) {
+    return graph_.transform(stream, [test = std::move(keep)](const Event& event, Output& out) {
+      if (event.value != nullptr && test(event)) out.forward(event);
+    });
   }
 
   NodeId map_stream(NodeId stream, streams::Mapper function) {
@@ -191,11 +230,32 @@ class TopologyBuilder {
     return graph_.to_table(input(step), {table.store, stored_format(step)});
   }
 
+  // Rows whose join column is NULL because their source is missing stay out of the join, except in a LEFT join with a
+  // table, where the joiner ignores the one partner.
   NodeId add(const JoinStep& operation, const Step& step) {
+    const AnalyzedJoin& join = operation.join;
+    const MissingSources& missing = missing_at(step);
+    const std::size_t width = plan_.steps[step.inputs[0]].width;
+    const streams::Joiner joiner = row_joiner(operation, width, plan_.steps[step.inputs[1]].width, missing);
+    const bool keeps_left = join.kind == JoinKind::left || join.kind == JoinKind::outer;
+    if (missing.tested == 0 || (keeps_left && join.strategy != JoinStrategy::stream_stream))
+      return add_join(operation, step, joiner);
+    const auto has_column = [width, tested = missing.tested](const Event& event) {
+      return (missing_sources(row_at(event.value), width) & tested) == 0;
+    };
+    const NodeId all = input(step);
+    nodes_[step.inputs[0]] =
+        step.kind == SourceKind::table ? graph_.filter_table(all, has_column) : filter_stream(all, has_column);
+    const NodeId joined = add_join(operation, step, joiner);
+    if (!keeps_left) return joined;
+    const auto alone = [joiner](const Event& event) { return joiner(event, event.value, nullptr); };
+    return graph_.merge(joined, map_stream(filter_stream(all, std::not_fn(has_column)), alone));
+  }
+
+  NodeId add_join(const JoinStep& operation, const Step& step, const streams::Joiner& joiner) {
     const AnalyzedJoin& join = operation.join;
     std::size_t left = step.inputs[0];
     std::size_t right = step.inputs[1];
-    const streams::Joiner joiner = row_joiner(operation, plan_.steps[left].width, plan_.steps[right].width);
     if (join.kind == JoinKind::right) std::swap(left, right);
     streams::JoinKind kind = join.kind == JoinKind::inner ? streams::JoinKind::inner : streams::JoinKind::left;
     if (join.kind == JoinKind::outer) kind = streams::JoinKind::outer;
@@ -220,9 +280,7 @@ class TopologyBuilder {
     // The old row may have passed the condition of a replaced query, so the result's store decides about deletions.
     if (!source_store_.empty()) return map_stream(input(step), after_store_.back());
     if (step.kind == SourceKind::table) return graph_.filter_table(input(step), keep);
-    return graph_.transform(input(step), [keep](const Event& event, Output& out) {
-      if (event.value != nullptr && keep(event)) out.forward(event);
-    });
+    return filter_stream(input(step), keep);
   }
 
   NodeId add(const ExplodeStep& explode, const Step& step) {
@@ -293,6 +351,7 @@ class TopologyBuilder {
 
   const Plan& plan_;
   const ExecutionContext& context_;
+  std::vector<MissingSources> missing_;  // by join
   streams::Graph graph_;
   std::vector<NodeId> nodes_;  // by step
   std::string source_store_;   // has whole rows of the only source; empty in a push query
