@@ -152,7 +152,7 @@ class Store {
 
   // Older entries are invisible to scans.
   std::int64_t horizon() const { return definition_.retention ? newest_ - *definition_.retention + 1 : min_time + 1; }
-  // A session just behind the horizon has yet to emit its final result.
+  // An entry is removed one millisecond after scans have ceased to see it.
   bool is_expired(const Cell& cell) const { return cell.slot.time < horizon() - 1; }
   bool may_be_uncached(std::int64_t time) const { return newest_uncached_ && time <= *newest_uncached_; }
 
