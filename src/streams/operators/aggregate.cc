@@ -45,7 +45,10 @@ void AggregateNode::process(const Event& event, Side) {
 }
 
 void AggregateNode::publish(Cell& cell, const Event& cause) {
-  if (emission_ == Emission::at_once) emit(cell, cause);
+  // A flush could not name the input record of a result that is refused.
+  if (emission_ == Emission::at_once ||
+      (emission_ == Emission::at_flush && cell.exists && task_.host().is_too_far_ahead(cell.timestamp)))
+    emit(cell, cause);
 }
 
 void AggregateNode::emit(Cell& cell, Event event) {

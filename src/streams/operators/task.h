@@ -23,6 +23,8 @@ class TaskHost {
   virtual Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) = 0;
   virtual Result<bool> read_global(std::size_t store, std::string_view key, std::string& value) = 0;
   virtual std::int64_t wall_clock() = 0;
+  // Whether a topic that the task writes would refuse this timestamp.
+  virtual bool is_too_far_ahead(std::int64_t) { return false; }
 
  protected:
   ~TaskHost() = default;

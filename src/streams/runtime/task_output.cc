@@ -24,6 +24,15 @@ Result<void> TaskOutput::send(std::size_t topic, kafka::Record& record, Nullable
   return writer_.send(topic, record, partition_key);
 }
 
+bool TaskOutput::is_too_far_ahead(std::int64_t timestamp) {
+  if (timestamp <= latest_timestamp_) return false;
+  latest_timestamp_ = max_time;
+  for (const NodeSpec& node : task_->plan().graph.nodes)
+    if (node.subtopology == task_->options().subtopology && node.topic && !node.parents.empty())
+      latest_timestamp_ = std::min(latest_timestamp_, writer_.latest_timestamp(*node.topic));
+  return timestamp > latest_timestamp_;
+}
+
 void TaskOutput::place_result(std::int32_t partitions, kafka::Record& record, NullableBytes partition_key) {
   const std::int32_t own = task_->options().partition;
   if (!partition_key && own < partitions && partitions == task_count(task_->subtopology(), topics_))

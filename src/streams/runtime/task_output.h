@@ -43,6 +43,7 @@ class TaskOutput final : public TaskHost {
     return writer_.read_global(store, key, value);
   }
   std::int64_t wall_clock() override { return wall_clock_ms(); }
+  bool is_too_far_ahead(std::int64_t timestamp) override;
 
  private:
   void place_result(std::int32_t partitions, kafka::Record& record, NullableBytes partition_key);
@@ -51,6 +52,7 @@ class TaskOutput final : public TaskHost {
   const TopicLayout& topics_;
   SinkSpread& spread_;
   const Task* task_ = nullptr;
+  std::int64_t latest_timestamp_ = -1;  // that all its topics accept, when last computed
   std::vector<Header> headers_;
   WriterTime::Buffer buffer_{};
 };
