@@ -54,6 +54,51 @@ class Outliers(TopicsTest):
                         EARLIEST | {"ksql.fail.on.production.error": fails})
             self.assert_rows(f"SELECT shop, WINDOWSTART, n FROM {name};", counts(events))
 
+    def test_an_aggregate_names_each_record_whose_result_has_a_timestamp_from_tomorrow(self):
+        self.sql.kill()
+        self.sql = self.start({"ksql.logging.processing.stream.auto.create": "true", "ksql.logging.processing.topic.name": "ahead_log"})
+        self.ksql("CREATE STREAM ahead (k STRING KEY, ts BIGINT) WITH (KAFKA_TOPIC='ahead', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS=1);")
+        now = int(time.time() * 1000)
+        self.ksql("".join(f"INSERT INTO ahead VALUES ('{key}', {stamp});" for key, stamp in (("a", now + 24 * HOUR), ("a", now), ("b", now))))
+        count = "CREATE TABLE {} AS SELECT k, COUNT(*) AS n FROM ahead GROUP BY k;"
+        self.await_error(self.create(count.format("failing"), EARLIEST), "input ahead-0, offset 0")
+        self.create(count.format("skipping"), EARLIEST | {"ksql.fail.on.production.error": False})
+        self.assert_rows("SELECT k, n FROM skipping;", [["a", 2], ["b", 1]])
+        logged = "SELECT REGEXP_EXTRACT('offset [0-9]+', {0}) FROM ksql_processing_log WHERE {0} LIKE '%SKIPPING%';"
+        self.assert_rows(logged.format("message->productionError->errorMessage"), [["offset 0"], ["offset 1"]])
+
+    def test_tombstones_in_a_loaded_history_hold_back_no_later_rows(self):
+        self.ksql("CREATE TABLE prices (k STRING PRIMARY KEY, v INT, ts BIGINT)"
+                  " WITH (KAFKA_TOPIC='prices', KEY_FORMAT='KAFKA', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS=1);"
+                  "CREATE STREAM orders (k STRING KEY, ts BIGINT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS=1);")
+        # Large rows, so that fetches end at tombstones.
+        steps = range(1, 301)
+        rows = [json.dumps({"v": step, "ts": 10 * step, "padding": "x" * 30_000}) for step in steps]
+        self.platform.tool("console-producer", "--topic", "prices", "--reader-property", "parse.key=true", "--reader-property", "null.marker=-",
+                           input="".join(f"k{step}\t{row}\nk{step}\t-\nother\t-\n" for step, row in zip(steps, rows)))
+        orders = [(step - age, 10 * step + 1 + age) for step in steps for age in (0, 1)]
+        self.platform.tool("produce", "orders", "--keys", "|", input="".join(f'k{key}|{{"ts": {stamp}}}\n' for key, stamp in orders))
+        expected = [[stamp, key if key == stamp // 10 else None] for key, stamp in orders]
+        query = "SELECT {} o.ts AS ts, v FROM orders o LEFT JOIN prices p ON o.k = p.k EMIT CHANGES"
+        with self.subTest("push"):
+            self.assertEqual(self.rows(query.format("") + f" LIMIT {len(orders)};", properties=EARLIEST), expected)
+        with self.subTest("persistent"):
+            self.create(f"CREATE STREAM priced AS {query.format('o.k AS k,')};", EARLIEST)
+            self.assertEqual(self.rows(f"SELECT ts, v FROM priced EMIT CHANGES LIMIT {len(orders)};", properties=EARLIEST), expected)
+
+    def test_a_tombstone_holds_back_no_later_rows_of_a_repartitioned_table(self):
+        registry = self.platform.start("registry")
+        self.addCleanup(registry.kill)
+        self.sql.kill()
+        self.sql = self.start({"ksql.schema.registry.url": registry.url})
+        options = "KEY_FORMAT='AVRO', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS=1"
+        self.ksql(f"CREATE TABLE fares (k STRING PRIMARY KEY, v INT, ts BIGINT) WITH (KAFKA_TOPIC='fares', {options});"
+                  f"CREATE STREAM trips (k STRING KEY, ts BIGINT) WITH (KAFKA_TOPIC='trips', {options});"
+                  "INSERT INTO fares VALUES ('a', 1, 10); DELETE FROM fares WHERE k = 'a'; INSERT INTO fares VALUES ('a', 2, 30);"
+                  "INSERT INTO trips VALUES ('a', 20); INSERT INTO trips VALUES ('a', 40);")
+        self.create("CREATE STREAM billed AS SELECT t.k AS k, t.ts AS ts, v FROM trips t LEFT JOIN fares f ON t.k = f.k;", EARLIEST)
+        self.assertEqual(self.rows("SELECT ts, v FROM billed EMIT CHANGES LIMIT 2;", properties=EARLIEST), [[20, 1], [40, 2]])
+
     def test_steady_traffic_holds_back_a_record_from_the_future_for_a_limited_time(self):
         self.sql.kill()
         self.sql = self.start({"ksql.streams.highwater.time.order.timeout.ms": 500})

@@ -53,6 +53,17 @@ std::int64_t Task::prepare(std::size_t input, const kafka::Received& record) {
   return timestamp <= latest_ordered_time_ ? timestamp : -1;
 }
 
+bool Task::extracts_time(std::size_t input) const {
+  return std::ranges::any_of(sources_[input],
+                             [](const PreparedSource& source) { return source.node->extracts_time(); });
+}
+
+std::int64_t Task::peek_time(std::size_t input, const kafka::Received& record) {
+  std::int64_t timestamp = -1;
+  for (const PreparedSource& source : sources_[input]) timestamp = std::max(timestamp, source.node->peek_time(record));
+  return timestamp;
+}
+
 void Task::process(std::size_t input) {
   current_input_ = input;
   for (const PreparedSource& source : sources_[input]) {

@@ -50,6 +50,10 @@ class Node : public Output {
   virtual TableRow lookup(const Event&) { return {}; }
   // Of a source: deserializes a record, or returns null to skip it.
   virtual const Event* read(const kafka::Received&) { return nullptr; }
+  // Of a source: whether it has a timestamp extractor.
+  virtual bool extracts_time() const { return false; }
+  // Of such a source: the timestamp that read() would give, or -1. It reports nothing and keeps the last event valid.
+  virtual std::int64_t peek_time(const kafka::Received&) { return -1; }
   // Emits the updates that the cache has held back.
   virtual void flush() {}
   // Closes the windows that the stream time `limit` would close, and advances time no further than they need. Returns
@@ -109,6 +113,9 @@ class Task {
   // valid until process().
   std::int64_t prepare(std::size_t input, const kafka::Received& record);
   void process(std::size_t input);
+  // See Node::extracts_time() and Node::peek_time().
+  bool extracts_time(std::size_t input) const;
+  std::int64_t peek_time(std::size_t input, const kafka::Received& record);
   // Returns whether anything was due.
   bool punctuate(Clock clock, std::int64_t now);
   std::optional<std::int64_t> next_punctuation(Clock clock) const;

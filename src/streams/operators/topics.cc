@@ -33,7 +33,10 @@ class TopicNode : public Node {
 class SourceNode final : public TopicNode {
  public:
   SourceNode(Task& task, const NodeSpec& spec, const Format& format, TimestampExtractor extractor)
-      : TopicNode(task, spec, format), extractor_(std::move(extractor)) {}
+      : TopicNode(task, spec, format),
+        extractor_(std::move(extractor)),
+        peeked_keys_(*format.key, peek_error_),
+        peeked_values_(*format.value, peek_error_) {}
 
   const Event* read(const kafka::Received& record) override {
     event_ = {.timestamp = record.timestamp, .headers = record.headers, .origin = &record};
@@ -52,9 +55,23 @@ class SourceNode final : public TopicNode {
     return nullptr;
   }
 
+  bool extracts_time() const override { return extractor_ != nullptr; }
+
+  std::int64_t peek_time(const kafka::Received& record) override {
+    if (!extractor_) return -1;
+    peek_error_.reset();
+    Event event{.timestamp = record.timestamp, .headers = record.headers, .origin = &record};
+    peeked_keys_.decode_key(format_, record.key, event);
+    event.value = peeked_values_.decode(record.value);
+    return peek_error_ ? -1 : extractor_(event).value_or(-1);
+  }
+
  private:
   TimestampExtractor extractor_;
   Event event_;
+  std::optional<Error> peek_error_;
+  Serializer peeked_keys_;
+  Serializer peeked_values_;
 };
 
 class SinkNode final : public TopicNode {

@@ -8,12 +8,34 @@ namespace {
 // With fewer unprocessed records a task keeps up, and its readers do not wait for it.
 constexpr std::int64_t min_backlog = 1'000;
 
+void enqueue(Task& task, TaskInput& input, const kafka::Received& record, bool orders_tombstones) {
+  input.queue.push(record);
+  if (!orders_tombstones) return;
+  if (!record.value) input.ends_with_tombstone = true;
+  const std::int64_t time = record.value && input.ends_with_tombstone ? task.peek_time(input.index, record) : -1;
+  if (time < 0) return;
+  input.ends_with_tombstone = false;
+  const kafka::Received& front = input.queue.front();
+  if (input.row_times.empty() && !front.value && input.front_timestamp == front.timestamp)
+    input.front_timestamp.reset();
+  input.row_times.emplace(record.offset, time);
+}
+
+const kafka::Received& with_order(TaskInput& input, const kafka::Received& front) {
+  input.row_times.erase(front.offset);
+  if (front.value || input.row_times.empty()) return front;
+  input.tombstone = front;
+  input.tombstone.timestamp = std::min(front.timestamp, input.row_times.begin()->second);
+  return input.tombstone;
+}
+
 }  // namespace
 
 bool TaskInputs::prepare_front(Task& task, TaskInput& input) const {
   if (input.front_timestamp) return true;
   const kafka::Received* record = input.front();
-  if (record != nullptr) input.front_timestamp = future_.order_of(task.prepare(input.index, *record));
+  if (record != nullptr)
+    input.front_timestamp = future_.order_of(task.prepare(input.index, with_order(input, *record)));
   return record != nullptr;
 }
 
@@ -21,13 +43,15 @@ void TaskInputs::add(Task& task, TaskInput& input, std::span<const kafka::Receiv
                      std::int64_t now, TimeSlice slice) {
   input.fetched = records.back().offset + 1;
   if (input.merge) return input.merge->add(records, limit, now);
-  for (bool is_direct = !buffers_all && partitions.size() == 1 && input.queue.empty();
+  const bool orders_tombstones =
+      (partitions.size() > 1 || !task.subtopology().ordered_outputs.empty()) && task.extracts_time(input.index);
+  for (bool is_direct = !buffers_all && !orders_tombstones && partitions.size() == 1 && input.queue.empty();
        is_direct && !records.empty() && !task.error(); is_direct = !slice.is_over()) {
     task.prepare(input.index, records.front());
     task.process(input.index);
     if (!task.error()) records = records.subspan(1);
   }
-  for (const kafka::Received& record : records) input.queue.push(record);
+  for (const kafka::Received& record : records) enqueue(task, input, record, orders_tombstones);
 }
 
 std::optional<TaskInputs::Outcome> TaskInputs::must_wait(const TaskInput& next, std::int64_t now,
@@ -65,6 +89,7 @@ TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64
       idle_since_.reset();
       return Outcome::waiting;
     }
+    if (max_idle_ms >= 0 && std::ranges::any_of(partitions, &TaskInput::awaits_row)) return Outcome::waiting;
     if (partitions.size() > 1)
       if (const std::optional<Outcome> outcome = must_wait(*next, now, max_idle_ms)) return *outcome;
     task.process(next->index);
@@ -92,7 +117,7 @@ bool TaskInputs::expire_future(const Task& task, std::int64_t wall_clock, std::i
 std::int64_t TaskInputs::next_time(Task& task) {
   std::int64_t time = max_time;
   for (TaskInput& input : partitions) {
-    if (prepare_front(task, input)) {
+    if (prepare_front(task, input) && !input.awaits_row()) {
       time = std::min(time, input.front_timestamp.value_or(-1));
     } else if (const auto awaited = input.merge ? input.merge->awaited_time() : std::nullopt) {
       time = std::min(time, *awaited);
@@ -104,8 +129,9 @@ std::int64_t TaskInputs::next_time(Task& task) {
 }
 
 bool TaskInputs::awaits_fetch() const {
-  return std::ranges::any_of(partitions,
-                             [](const TaskInput& input) { return input.front() == nullptr && input.has_unfetched(); });
+  return std::ranges::any_of(partitions, [](const TaskInput& input) {
+    return (input.front() == nullptr && input.has_unfetched()) || input.awaits_row();
+  });
 }
 
 WatermarkSchedule::Progress TaskInputs::progress(Task& task) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -30,6 +31,11 @@ struct TaskInput {
   RecordQueue queue;
   std::unique_ptr<RepartitionMerge> merge;      // replaces the queue for an ordered topic
   std::optional<std::int64_t> front_timestamp;  // set once the task has prepared the first record
+  // A tombstone has no value to extract a time from, so it is no later than the next row. These are the times of the
+  // queued rows that follow tombstones, by offset.
+  std::map<std::int64_t, std::int64_t> row_times;
+  bool ends_with_tombstone = false;  // no row has been queued since one
+  kafka::Received tombstone;         // the first record with its new timestamp
 
   const kafka::Received* front() const {
     if (merge) return merge->front();
@@ -42,6 +48,12 @@ struct TaskInput {
   std::size_t bytes() const { return merge ? merge->bytes() : queue.bytes(); }
   std::int64_t known_end() const { return std::max(end, fetched + lag); }
   bool has_unfetched() const { return fetched < known_end(); }
+  // Whether the time of the first record depends on a row that is still being fetched.
+  bool awaits_row() const {
+    constexpr std::size_t always_resumed_bytes = 64 << 10;  // with more, a paused partition may stay paused
+    return ends_with_tombstone && row_times.empty() && fetched < end && !queue.empty() && !queue.front().value &&
+           (!is_paused || queue.bytes() <= always_resumed_bytes);
+  }
   void set_fetched(std::int64_t offset) {
     fetched = offset;
     if (merge) merge->advance(offset);

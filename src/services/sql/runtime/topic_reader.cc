@@ -93,22 +93,42 @@ kafka::Result<void> TopicReader::on_topic_event(const kafka::TopicEvent& event) 
   return std::unexpected(kafka::Error{.kind = kafka::Error::Kind::refused, .text = event.text});
 }
 
+std::size_t TopicReader::queue_limit() const {
+  return std::clamp<std::size_t>(queued_bytes / (queues_.size() + 1), 64 << 10, 4 << 20);
+}
+
+// A tombstone has no TIMESTAMP column, so it is no later than the next row. Nothing if that must be fetched first.
+std::optional<std::int64_t> TopicReader::front_time(Queue& queue) const {
+  const kafka::Received& front = *queue.records.front();
+  if (!queue.timestamp) return front.timestamp;
+  const std::int64_t time = queue.timestamp(front);
+  if (front.value || time < 0) return time;
+  if (queue.row_offset < front.offset) queue.row_time = -1;
+  auto next = std::ranges::upper_bound(queue.records, queue.row_offset, {}, &kafka::Received::offset);
+  for (; queue.row_time < 0 && next != queue.records.end(); ++next) {
+    queue.row_offset = (*next)->offset;
+    if ((*next)->value) queue.row_time = queue.timestamp(**next);
+  }
+  if (queue.row_time >= 0) return std::min(time, queue.row_time);
+  const bool has_room = !queue.is_paused || queue.bytes <= queue_limit() / 2;
+  return queue.fetched < queue.end && has_room ? std::nullopt : std::optional(time);
+}
+
 // For a queue that is not in fronts_.
 void TopicReader::classify(std::size_t index) {
-  const Queue& queue = queues_[index];
-  if (queue.records.empty() && queue.fetched < queue.end) {
+  Queue& queue = queues_[index];
+  const std::optional<std::int64_t> time = queue.records.empty() ? std::nullopt : front_time(queue);
+  if (time) fronts_.emplace(*time, index);
+  if (!time && queue.fetched < queue.end) {
     behind_.insert(index);
-    return;
+  } else {
+    behind_.erase(index);
   }
-  behind_.erase(index);
-  if (queue.records.empty()) return;
-  const kafka::Received& front = *queue.records.front();
-  fronts_.emplace(queue.timestamp ? queue.timestamp(front) : front.timestamp, index);
 }
 
 // Returns whether there were records.
 SqlResult<bool> TopicReader::fetch() {
-  const std::size_t limit = std::clamp<std::size_t>(queued_bytes / (queues_.size() + 1), 64 << 10, 4 << 20);
+  const std::size_t limit = queue_limit();
   for (Queue& queue : queues_) {
     // A partition resumes before its queue is empty, so that the merge seldom waits for a fetch.
     const bool pauses =

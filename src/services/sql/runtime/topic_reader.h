@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -50,6 +51,9 @@ class TopicReader {
     std::string topic_id = {};
     bool is_at_beginning = false;  // and has read nothing, so it has no gap if the beginning moves
     bool is_paused = false;
+    // The search for the row after the tombstones at the front has come to this offset, and found this time or -1.
+    std::int64_t row_offset = -1;
+    std::int64_t row_time = -1;
   };
 
   TopicReader(kafka::Consumer consumer, Mode mode) : consumer_(std::move(consumer)), mode_(mode) {}
@@ -61,6 +65,8 @@ class TopicReader {
   SqlResult<bool> fetch();
   SqlResult<bool> refresh_ends();
   bool is_caught_up() const { return behind_.empty() && fronts_.empty(); }
+  std::size_t queue_limit() const;
+  std::optional<std::int64_t> front_time(Queue& queue) const;
   void classify(std::size_t index);
 
   kafka::Consumer consumer_;
@@ -69,7 +75,7 @@ class TopicReader {
   std::map<kafka::Partition, std::size_t> indexes_;
   std::set<std::pair<std::int64_t, std::size_t>> fronts_;  // the first timestamp of each queue that has records
   std::map<std::string, std::int32_t> grown_;              // the new partition counts of topics, during a poll
-  std::set<std::size_t> behind_;                           // empty queues whose partitions have more records
+  std::set<std::size_t> behind_;                           // queues whose first timestamp needs another fetch
 };
 
 // A query that turns the records of a reader into rows, without waiting for them.
