@@ -9,10 +9,11 @@
 namespace highwater::sql {
 
 PersistentQueries::PersistentQueries(const ServerSettings& settings, const CommandLog& commands,
-                                     ProcessingLogWriter& processing_log, Logger log)
+                                     ProcessingLogWriter& processing_log, ServerGroup& servers, Logger log)
     : settings_(settings),
       commands_(commands),
       processing_log_(processing_log),
+      servers_(servers),
       log_(std::move(log)),
       memory_(streams::create_memory_pool(settings.cache_bytes, settings.block_cache_bytes)),
       starter_(settings.runtime.create_task([this] { return activate(); })) {}
@@ -60,6 +61,7 @@ void PersistentQueries::delete_unused_directories(const LogState& state) const {
 }
 
 PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query, const LogState& state) {
+  servers_.start();
   streams::ApplicationOptions options{.memory = memory_, .start_positions = *state.start_offsets.at(query.id)};
   return {std::make_shared<QuerySupervisor>(settings_, query, holds_.contains(query.id) ? holds_.at(query.id) : "",
                                             std::move(options), processing_log_.for_query(query.id), log_),

@@ -10,13 +10,14 @@
 #include "services/sql/runtime/command_log.h"
 #include "services/sql/runtime/processing_log_writer.h"
 #include "services/sql/runtime/query_supervisor.h"
+#include "services/sql/runtime/server_group.h"
 
 namespace highwater::sql {
 
 class PersistentQueries {
  public:
   PersistentQueries(const ServerSettings& settings, const CommandLog& commands, ProcessingLogWriter& processing_log,
-                    Logger log);
+                    ServerGroup& servers, Logger log);
 
   // Starts the queries once the log is replayed.
   void start();
@@ -59,6 +60,7 @@ class PersistentQueries {
   const ServerSettings& settings_;
   const CommandLog& commands_;
   ProcessingLogWriter& processing_log_;
+  ServerGroup& servers_;
   Logger log_;
   std::shared_ptr<streams::MemoryPool> memory_;
   mutable std::mutex mutex_;

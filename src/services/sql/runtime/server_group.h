@@ -15,6 +15,7 @@ class ServerGroup {
  public:
   ServerGroup(const ServerSettings& settings, Logger log);
 
+  // With the first query: joining creates __consumer_offsets, which an unused server must not do.
   void start() { task_.wake(); }
   // Leaves the group.
   void stop();

@@ -52,7 +52,6 @@ class SqlService final : public services::Service {
     backend_.owners.start(backend_.queries, [this] { return has_applied_file(); });
     backend_.commands.start();
     if (headless_) headless_->start();
-    backend_.servers.start();
     return {};
   }
 

@@ -65,8 +65,8 @@ Backend::Backend(ServerSettings read_settings, const ClientsPtr& own_clients, se
       processing_log(settings.processing_log, own_clients, context.log()),
       commands(settings, context.log()),
       owners(context, settings, commands, registry),
-      queries(settings, commands, processing_log, context.log()),
       servers(settings, context.log()),
+      queries(settings, commands, processing_log, servers, context.log()),
       open_queries(settings),
       push_state{settings.push_state_bytes} {}
 

@@ -27,8 +27,8 @@ struct Backend {
   ProcessingLogWriter processing_log;
   CommandLog commands;
   Owners owners;
-  PersistentQueries queries;
   ServerGroup servers;
+  PersistentQueries queries;
   OpenQueries open_queries;
   StateBudget push_state;
   StreamedResults streamed_results{settings.runtime};
