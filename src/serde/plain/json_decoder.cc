@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <cmath>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -60,6 +61,17 @@ bool is_json_number(std::string_view text) {
   if (!take('e', 'E')) return text.empty();
   take('+', '-');
   return take_digits() && text.empty();
+}
+
+// The most common number, checked and converted in one pass: up to 18 digits, without a sign or a leading zero.
+std::optional<std::int64_t> plain_integer(std::string_view text) {
+  if (text.empty() || text.size() > 18 || (text[0] == '0' && text.size() > 1)) return std::nullopt;
+  std::int64_t number = 0;
+  for (const char digit : text) {
+    if (digit < '0' || digit > '9') return std::nullopt;
+    number = (10 * number) + (digit - '0');
+  }
+  return number;
 }
 
 std::string_view token_of(ondemand::value& json) {
@@ -131,8 +143,9 @@ class JsonReader {
   }
 
   Result<Value> read_number(std::string_view token, const Schema& target) const {
-    if (!is_json_number(token)) return malformed();
     const Type type = target.type();
+    if (const auto plain = type == Type::int64 ? plain_integer(token) : std::nullopt) return Value::int64(*plain);
+    if (!is_json_number(token)) return malformed();
     if (type == Type::string && options_.lenient) return Value::string(token);
     if (const auto whole = is_float(type) ? std::nullopt : whole_number<std::int64_t>(token)) {
       if (type == Type::int64 || type == Type::null) return Value::int64(*whole);
