@@ -96,6 +96,7 @@ class RepairTest(unittest.TestCase):
         return logs
 
     def assert_equal_replicas(self, topic):
+        wait_in_sync(self.cluster, topic)
         done = verify(self.cluster, topic, "-o", "json")
         self.assertEqual((done.returncode, {row["result"] for row in json.loads(done.stdout)}), (0, {"equal"}), done)
 
@@ -127,7 +128,6 @@ class RepairTest(unittest.TestCase):
         self.wait_restored(originals)
         until(PATIENCE, "no damage left", lambda: self.metric("log_damaged_segments") == 0)
         for topic in ("events", OFFSETS, TRANSACTIONS):
-            wait_in_sync(self.cluster, topic)
             self.assert_equal_replicas(topic)
         self.assertEqual([self.committed(f"group-{number}") for number in range(3)], [998, 999, 1000])
         for name in ("log_damage_found_total", "log_repairs_total", "log_repair_bytes_total", "scrub_bytes_total", "scrub_passes_total"):
@@ -184,6 +184,7 @@ class RepairTest(unittest.TestCase):
             with open(batch.path, "wb") as file:
                 file.write(changed)
             self.nodes[2].start()
+            wait_in_sync(self.cluster, "table")  # as broker 1 sees it, which the tool asks for the addresses
             done = verify(self.cluster, "table")
             self.assertEqual(done.returncode, 1)
             self.assertIn("brokers 1 and 2 differ at offset 9", done.stdout)
@@ -286,7 +287,6 @@ class RepairTest(unittest.TestCase):
             until(PATIENCE, f"the repair of {topic}", lambda topic=topic: f"Repaired {self.nodes[1].data}/{topic}-0/" in self.nodes[1].process.output)
             read = damage.read_committed(self.nodes[1], topic, end)
             self.assertEqual([value for value in read if not value.startswith(b"f")], values(count), topic)
-            wait_in_sync(self.cluster, topic)
             self.assert_equal_replicas(topic)
 
     def test_a_replica_that_was_away_while_a_tombstone_was_removed_does_not_keep_the_key(self):
