@@ -13,10 +13,12 @@ import tempfile
 CACHE = os.environ.get("HIGHWATER_PEERS") or os.path.join(tempfile.gettempdir(), "highwater-peers")
 ELASTICSEARCH = "8.17.0"
 DEBEZIUM = "3.2.0.Final"
+ICEBERG = "1.10.1"
+DUCKDB = "1.5.5"
 
 
 def maven(folder, *artifacts):
-    tags = ("groupId", "artifactId", "version")
+    tags = ("groupId", "artifactId", "version", "classifier")
     dependencies = "".join("<dependency>" + "".join(f"<{tag}>{part}</{tag}>" for tag, part in zip(tags, artifact.split(":"))) + "</dependency>"
                            for artifact in artifacts)
     os.makedirs(folder)
@@ -31,8 +33,12 @@ def conda(folder, package):
     subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", package], check=True)
 
 
-def debezium(folder):
-    maven(folder, *(f"io.debezium:debezium-connector-{name}:{DEBEZIUM}" for name in ("postgres", "jdbc")))
+def pip(folder, *packages):
+    subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", folder, *packages], check=True)
+
+
+def debezium(folder, *connectors):
+    maven(folder, *(f"io.debezium:debezium-connector-{name}:{DEBEZIUM}" for name in connectors))
     for name in ("annotations", "core", "databind"):  # these conflict with the worker's
         os.remove(*glob.glob(f"{folder}/libs/jackson-{name}-*.jar"))
 
@@ -43,12 +49,28 @@ def elasticsearch(folder):
     subprocess.run(["unzip", "-q", *glob.glob(f"{folder}/*.zip"), "-d", folder], check=True)
 
 
+def iceberg_catalog(folder):
+    maven(folder, f"org.apache.iceberg:iceberg-open-api:{ICEBERG}:test-fixtures", f"org.apache.iceberg:iceberg-core:{ICEBERG}",
+          f"org.apache.iceberg:iceberg-core:{ICEBERG}:tests", f"org.apache.iceberg:iceberg-aws:{ICEBERG}",
+          f"org.apache.iceberg:iceberg-aws-bundle:{ICEBERG}", "org.xerial:sqlite-jdbc:3.50.3.0", "org.eclipse.jetty:jetty-servlet:11.0.26",
+          "org.apache.hadoop:hadoop-client-api:3.4.1", "org.apache.hadoop:hadoop-client-runtime:3.4.1")
+
+
+def lake_readers(folder):
+    pip(folder, "pyarrow", "pyiceberg[pyiceberg-core]==0.12.*", "pytz", f"duckdb=={DUCKDB}",
+        *(f"duckdb-extension-{name}=={DUCKDB}" for name in ("iceberg", "avro", "httpfs")))
+
+
 INSTALLERS = {
     "minio": lambda folder: conda(folder, "minio-server=2025.01.20.14.49.07"),
     "elasticsearch": elasticsearch,
     "hdfs": lambda folder: maven(folder, *(f"org.apache.hadoop:hadoop-{name}:3.5.0" for name in ("common", "hdfs", "hdfs-client"))),
-    "debezium": debezium,
-    "avro": lambda folder: subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", folder, "avro==1.12.0"], check=True),
+    "debezium": lambda folder: debezium(folder, "postgres", "jdbc"),
+    "debezium-mysql": lambda folder: debezium(folder, "mysql", "mariadb"),
+    "mysql": lambda folder: conda(folder, "mysql-server=8.4"),
+    "iceberg-catalog": iceberg_catalog,
+    "lake-readers": lake_readers,
+    "avro": lambda folder: pip(folder, "avro==1.12.0"),
     "opensearch": lambda folder: conda(folder, "opensearch=3.5.0"),
 }
 
