@@ -1,0 +1,132 @@
+// The table definitions of a server at one position of its binlog. It follows the statements of query events and of
+// SHOW CREATE, for MySQL 5.7 to 9 and MariaDB, and does no I/O. The same statements with the same sessions give the
+// same catalog, so a schema history is replayed through apply(). A copy shares the tables and is independent.
+//
+// The server has already accepted each statement, so this is no validator. Limits: 4,096 columns and 256 indexes a
+// table. Time is linear in the statement's length, plus the table's size for each clause.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "foundation/base/result.h"
+#include "services/connectors/mysql_schema/table.h"
+
+namespace highwater::connect::mysql_schema {
+
+struct Server {
+  bool mariadb = false;
+  int version = 80400;  // 8.4.0; 101106 is 10.11.6. It decides which versioned comments count
+  // With 1 and 2, names are compared in lower case. With 1, they are also reported in lower case.
+  int lower_case_table_names = 0;
+  std::string charset = "utf8mb4";  // character_set_server
+};
+
+// Bits of sql_mode as a query event has it. They are the same in MySQL and MariaDB.
+constexpr std::uint64_t mode_real_as_float = 1;
+constexpr std::uint64_t mode_ansi_quotes = 1 << 2;
+constexpr std::uint64_t mode_oracle = 1 << 9;
+constexpr std::uint64_t mode_maxdb = 1 << 12;
+constexpr std::uint64_t mode_no_backslash_escapes = 1 << 20;
+
+// What a statement's meaning depends on. The defaults suit the output of SHOW CREATE under an empty sql_mode.
+struct Session {
+  std::string database = {};
+  std::uint64_t sql_mode = 0;
+  bool explicit_defaults_for_timestamp = true;
+  std::string server_charset = {};  // the session's character_set_server; empty: Server::charset
+};
+
+struct TableChange {
+  enum class Kind : std::uint8_t { create, alter, drop };
+  Kind kind = Kind::create;
+  TableId id = {};
+  std::optional<TableId> previous_id = {};  // of a renamed table; the kind is alter
+  std::shared_ptr<const Table> table = {};  // after the change; null for drop
+};
+
+// What a statement did.
+struct Effect {
+  enum class Kind : std::uint8_t {
+    irrelevant,  // GRANT, triggers, routines, views, temporary tables, ANALYZE and so on
+    schema,      // `changes`, which is empty for CREATE DATABASE or when IF [NOT] EXISTS applied
+    truncate,    // of `tables`
+    // INSERT, UPDATE, DELETE, REPLACE, LOAD, CREATE TABLE ... SELECT or a call of a stored function, logged as a
+    // statement. `tables` has those that it may write, or is empty if the text does not tell. Triggers and views can
+    // write others. CREATE TABLE ... SELECT is also in `unknown`.
+    dml,
+    begin,
+    commit,
+    rollback,
+    savepoint,              // `name`
+    rollback_to_savepoint,  // `name`
+    xa_start,               // for all of XA, `name` is the XID as written: X'61',X'',1
+    xa_end,
+    xa_prepare,
+    xa_commit,  // also with ONE PHASE, which is not part of `name`
+    xa_rollback,
+  };
+  // A table whose definition the catalog has lost.
+  struct Unknown {
+    TableId id = {};
+    std::string cause = {};
+  };
+
+  Kind kind = Kind::irrelevant;
+  std::string database = {};              // of the first object that the statement names, else the session's
+  std::vector<TableChange> changes = {};  // in order
+  std::vector<TableId> tables = {};
+  // With kind schema: tables that lost or gained rows without row events, and the clause that did it, such as "DROP
+  // PARTITION", "EXCHANGE PARTITION" or "IMPORT TABLESPACE".
+  std::vector<TableId> unlogged_rows = {};
+  std::string unlogged_by = {};
+  // The statement could not be followed for these tables. The task must fail if one of them is captured. They stay
+  // unknown, also under a new name, until they are dropped or created again.
+  std::vector<Unknown> unknown = {};
+  std::string name = {};
+};
+
+class Catalog {
+ public:
+  explicit Catalog(Server server) : server_(std::move(server)) {}
+
+  // `statement` is one statement in UTF-8; convert it from the event's character_set_client first. Fails only for a
+  // statement that may change tables and whose table names cannot be read; the catalog is then unchanged.
+  //
+  // CREATE TABLE replaces a known table, because the server would not have logged it otherwise. When MariaDB's CREATE
+  // OR REPLACE fails after it has dropped the table, the server logs a DROP TABLE.
+  Result<Effect> apply(std::string_view statement, const Session& session);
+
+  // Null if the table does not exist or is unknown. A changed table is a new object.
+  std::shared_ptr<const Table> find(const TableId& id) const;
+  // Why the definition was lost, or empty.
+  std::string_view why_unknown(const TableId& id) const;
+  // In the order of their ids.
+  std::vector<std::shared_ptr<const Table>> tables() const;
+  // Replaces the labels of an ENUM or SET column with those from a better source, such as a table map event. Does
+  // nothing for another column.
+  void set_labels(const TableId& id, std::string_view column, std::vector<std::string> labels);
+
+  const Server& server() const { return server_; }
+  // After an upgrade or a failover, and while a history is replayed.
+  void set_version(int version) { server_.version = version; }
+
+ private:
+  friend class Interpreter;
+  struct Entry {
+    TableId id = {};
+    std::shared_ptr<const Table> table = {};  // null: unknown
+    std::string cause = {};
+  };
+
+  Server server_;
+  std::map<TableId, Entry> entries_;
+  std::map<std::string, std::string> database_charsets_;
+};
+
+}  // namespace highwater::connect::mysql_schema
