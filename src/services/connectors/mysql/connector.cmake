@@ -1,0 +1,1 @@
+highwater_room(services/connectors/mysql DEPS services/connect/api LIBRARIES PkgConfig::MARIADB PkgConfig::SSL)

@@ -1,0 +1,160 @@
+// The binlog events of MySQL and MariaDB, as Decoder returns them. Views and pointers are valid until its next call.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "services/connectors/mysql_binlog/gtid.h"
+#include "services/connectors/mysql_binlog/table_map.h"
+
+namespace highwater::connect::mysql_binlog {
+
+struct Header {
+  std::uint32_t timestamp = 0;  // seconds since 1970, at the start of the statement
+  std::uint8_t type = 0;
+  std::uint32_t server_id = 0;  // of the server where the change was first made
+  std::uint32_t size = 0;
+  // Where the next event of the file begins, modulo 2^32. It is 0 in events that the server makes up for the stream.
+  // MariaDB 11.4 also leaves it 0 within a transaction. The events of a compressed transaction have the size and the
+  // next_position of the whole.
+  std::uint32_t next_position = 0;
+  std::uint16_t flags = 0;
+
+  bool is_artificial() const { return (flags & 0x20U) != 0; }
+};
+
+struct FormatDescription {
+  std::string_view server_version;
+  Writer writer = Writer::mysql;
+  bool has_checksums = false;
+};
+
+// Also the first event of a stream.
+struct Rotate {
+  std::string_view file;
+  std::uint64_t position = 0;
+};
+
+// The sender has reached this position, also past transactions that it skipped by GTID.
+struct Heartbeat {
+  std::string_view file;
+  std::uint64_t position = 0;
+};
+
+// The bits of Query::sql_mode that change how a statement is read. They are the same in both flavors.
+namespace sql_mode {
+inline constexpr std::uint64_t real_as_float = 1U << 0U;
+inline constexpr std::uint64_t ansi_quotes = 1U << 2U;
+inline constexpr std::uint64_t oracle = 1U << 9U;
+inline constexpr std::uint64_t maxdb = 1U << 12U;
+inline constexpr std::uint64_t no_backslash_escapes = 1U << 20U;
+}  // namespace sql_mode
+
+// BEGIN, COMMIT, ROLLBACK, SAVEPOINT, XA and DDL; with binlog_format=STATEMENT or MIXED also DML and LOAD DATA.
+struct Query {
+  std::string_view database;  // the session's default; may be empty
+  std::string_view sql;       // in the character set of client_collation
+  std::uint32_t thread_id = 0;
+  std::uint32_t seconds_taken = 0;
+  std::uint16_t error_code = 0;  // not 0 if the statement failed after it had changed something
+  std::optional<std::uint64_t> sql_mode;
+  // Ids of collations; 0 if the event has none.
+  std::uint16_t client_collation = 0;
+  std::uint16_t connection_collation = 0;
+  std::uint16_t server_collation = 0;
+  std::uint16_t database_collation = 0;
+  std::uint16_t default_utf8mb4_collation = 0;
+  std::string_view time_zone;                 // only if the statement used it
+  std::optional<std::uint32_t> microseconds;  // of Header::timestamp
+  std::optional<bool> explicit_defaults_for_timestamp;
+};
+
+// With binlog_alter_two_phase, MariaDB logs an ALTER at its start, and again at its commit or rollback.
+enum class AlterPhase : std::uint8_t { none, start, commit, rollback };
+
+struct XaId {
+  std::int32_t format = 0;
+  std::string global;
+  std::string branch;
+  bool operator==(const XaId&) const = default;
+};
+
+// A GTID event, which begins each transaction and each DDL statement. In MySQL, the Query BEGIN or XA START follows for
+// a transaction. In MariaDB this event replaces it.
+struct GroupStart {
+  std::optional<Gtid> gtid;              // none with gtid_mode=OFF
+  std::int64_t commit_microseconds = 0;  // MySQL 8: since 1970, on this server. Otherwise 0
+  std::int64_t original_commit_microseconds = 0;
+  // MariaDB only:
+  bool opens_transaction = false;  // else one statement follows, without a commit
+  bool is_ddl = false;
+  bool prepares_xa = false;   // the group ends with XaPrepare
+  bool completes_xa = false;  // the Query XA COMMIT or XA ROLLBACK follows
+  std::optional<XaId> xa;
+  AlterPhase alter_phase = AlterPhase::none;
+};
+
+// What precedes this file: MySQL's PREVIOUS_GTIDS or MariaDB's GTID_LIST. MariaDB also makes one up, with
+// Header::is_artificial(), after it has skipped to the requested GTIDs.
+struct PreviousGtids {
+  GtidSet gtids;
+};
+
+// XID: the commit of a transaction.
+struct Commit {
+  std::uint64_t xid = 0;
+};
+
+// Ends the group with the rows of an XA transaction. Unless is_one_phase, a later group commits it or rolls it back.
+struct XaPrepare {
+  XaId id;
+  bool is_one_phase = false;
+};
+
+struct TableMapped {
+  const TableMap* table = nullptr;
+};
+
+enum class RowChange : std::uint8_t { insert, update, remove };
+
+// Read with a RowReader. Nothing is decoded or decompressed before that, so other tables' events cost little.
+struct Rows {
+  const TableMap* table = nullptr;
+  RowChange change = RowChange::insert;
+  bool ends_statement = false;
+  bool is_compressed = false;
+  bool has_partial_json = false;
+  std::string_view before_columns;  // bitmaps of the columns in the images
+  std::string_view after_columns;
+  std::string_view images;
+};
+
+// ROWS_QUERY or ANNOTATE_ROWS: the statement that caused the following row events.
+struct RowsQuery {
+  std::string_view sql;
+};
+
+// The server made changes that the binlog lacks.
+struct Incident {
+  std::uint16_t code = 0;
+  std::string_view message;
+};
+
+// INTVAR, RAND, USER_VAR, or a block of LOAD DATA's file: only a change that is logged as a statement has these. That
+// statement follows as a Query. It can also be DDL, such as an ALTER TABLE that uses a variable.
+struct StatementContext {};
+
+// An event that says nothing about data, such as STOP, BINLOG_CHECKPOINT or one that is flagged as ignorable.
+struct Ignored {};
+
+struct Event {
+  Header header;
+  std::variant<Ignored, FormatDescription, Rotate, Heartbeat, Query, GroupStart, PreviousGtids, Commit, XaPrepare,
+               TableMapped, Rows, RowsQuery, Incident, StatementContext>
+      body;
+};
+
+}  // namespace highwater::connect::mysql_binlog
