@@ -105,6 +105,10 @@ class SourceContext : public virtual TaskContext {
   virtual TaskResult<> reject(std::string_view reason) = 0;
   // Without a group, for the topics in OtherTopics::read. Its records end SourceBatch::idle_time.
   virtual TaskResult<kafka::Consumer> open_consumer() = 0;
+  // For the topics in OtherTopics::state. Its records bypass transforms, converters and transactions.
+  virtual TaskResult<kafka::Producer> open_producer() = 0;
+  // Succeeds if the topic exists already.
+  virtual TaskResult<> create_topic(kafka::NewTopic topic) = 0;
 
  protected:
   ~SourceContext() = default;
@@ -135,6 +139,7 @@ struct OffsetUse {
 struct OtherTopics {
   std::vector<std::string> written;
   std::vector<std::string> read;
+  std::vector<std::string> state;  // read and written with the task's own clients
 };
 
 struct TopicName {

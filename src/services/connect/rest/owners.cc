@@ -35,9 +35,12 @@ Grants uses_of(const ConnectorConfig& config) {
     uses.push_back({is_sink ? AclOperation::read : AclOperation::write, AclResource::topic,
                     topics.name + std::string(topics.is_prefix ? any_suffix : "")});
   if (is_sink) uses.push_back({AclOperation::read, AclResource::group, config.group()});
-  if (config.type->other_topics != nullptr)
-    for (const std::string& topic : config.type->other_topics(config.own).read)
-      uses.push_back({AclOperation::read, AclResource::topic, topic});
+  const OtherTopics others =
+      config.type->other_topics != nullptr ? config.type->other_topics(config.own) : OtherTopics();
+  for (const std::string& topic : others.read) uses.push_back({AclOperation::read, AclResource::topic, topic});
+  for (const std::string& topic : others.state)
+    for (const AclOperation operation : {AclOperation::read, AclOperation::write})
+      uses.push_back({operation, AclResource::topic, topic});
   const std::string other(
       trim(config.common.text(is_sink ? "errors.deadletterqueue.topic.name" : "offsets.storage.topic")));
   if (!other.empty()) uses.push_back({AclOperation::write, AclResource::topic, other});

@@ -58,6 +58,20 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     return std::move(*consumer);
   }
 
+  TaskResult<kafka::Producer> open_producer() override {
+    kafka::Config settings = with_defaults(
+        config().producer, {{"client.id", "connector-state-" + spec_.id.text()}, {"max.block.ms", "10000"}});
+    settings.erase("transactional.id");
+    settings["acks"] = "all";
+    auto producer = kafka::Producer::open(settings, environment_.runtime);
+    if (!producer) return kafka_error("Creating the producer", producer.error());
+    return std::move(*producer);
+  }
+
+  TaskResult<> create_topic(kafka::NewTopic topic) override {
+    return ensure_topic(config().admin, environment_.runtime, std::move(topic));
+  }
+
  private:
   // False if Kafka has not taken the records in time, and the call must be repeated.
   using Done = TaskResult<bool>;
