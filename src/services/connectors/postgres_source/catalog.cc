@@ -3,10 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "foundation/base/try.h"
-#include "http/message.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -69,23 +67,15 @@ const Attribute* find_attribute(const Relation& relation, std::size_t cell, cons
   return nullptr;
 }
 
-// False if message.key.columns does not name the table. As in Debezium, every item that does adds its columns.
+// False if message.key.columns does not name the table.
 TaskResult<bool> key_from_options(const Relation& relation, const Options& options, ColumnInfos& columns) {
-  std::vector<std::string_view> names;
-  for (const TableRule& rule : options.key_columns)
-    if (rule.tables.matches(full_name(relation)))
-      std::ranges::copy(http::split_list(rule.value), std::back_inserter(names));
-  if (names.empty()) return false;
+  std::vector<std::string> names;
+  for (const ColumnInfo& column : columns) names.push_back(column.name);
+  const auto cells = options.key_cells(full_name(relation), names);
+  if (!cells) return fatal(cells.error().text);
+  if (cells->empty()) return false;
   for (ColumnInfo& column : columns) column.key_position.reset();
-  for (int position = 0; const std::string_view name : names) {
-    Patterns pattern;
-    const auto matches = [&](const ColumnInfo& column) { return pattern.matches(column.name); };
-    if (!pattern.add(name) || std::ranges::none_of(columns, matches))
-      return fatal(
-          fmt::format("message.key.columns names {}, which is no published column of {}", name, full_name(relation)));
-    for (ColumnInfo& column : columns)
-      if (!column.key_position && matches(column)) column.key_position = position++;
-  }
+  for (int position = 0; const std::size_t cell : *cells) columns[cell].key_position = position++;
   return true;
 }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "foundation/base/try.h"
-#include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -13,12 +12,13 @@ namespace {
 constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
 
 // The columns are id, type and data.
-Signal signal_of_row(const Tuple& row) {
+capture::Signal signal_of_row(const Tuple& row) {
   const auto text = [&](std::size_t cell) { return cell < row.size() ? row[cell].text : ""; };
-  const auto data = Json::parse(text(2).empty() ? "{}" : text(2));
-  // Without its data, a stop-snapshot would stop every table.
-  return {std::string(text(0)), std::string(text(1)) + (data ? "" : " with malformed JSON"), data.value_or(Json())};
+  return capture::signal_of_row(text(0), text(1), text(2));
 }
+
+// As in Debezium, only the part before the colon is the same throughout a transaction.
+std::string transaction_id(const Origin& origin, Lsn lsn) { return fmt::format("{}:{}", origin.transaction, lsn); }
 
 }  // namespace
 
@@ -71,14 +71,14 @@ TaskResult<bool> ChangeStream::read(SourceBatch& batch) {
 
 TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
   const Clock::time_point now = Clock::now();
-  origin_.now_us = wall_clock_us();
+  origin_.now_us = capture::wall_clock_us();
   std::size_t bytes = 0;
   // A batch ends with a transaction if it can.
-  while (bytes < (commit_lsn_ == 0 ? batch_bytes / 2 : batch_bytes)) {
+  while (bytes < (commit_lsn_ == 0 ? capture::batch_bytes / 2 : capture::batch_bytes)) {
     HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(bytes == 0 ? 0 : 1)));
     if (data.is_end) return retriable("PostgreSQL ended the replication stream");
     if (data.bytes.empty()) break;
-    bytes += data.bytes.size() + event_overhead_bytes / 2;
+    bytes += data.bytes.size() + capture::event_overhead_bytes / 2;
     if (const auto parsed = parse_message(data.bytes, message_); !parsed) return fatal(parsed.error().text);
     HW_TRY(handle(batch.records));
     if (message_.kind == Message::Kind::keepalive && message_.wants_reply) break;
@@ -167,7 +167,7 @@ TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
     replay_.on_progress(message_.commit_lsn);
     return {};
   }
-  if (transactions_) transactions_->end(origin_, message_.commit_lsn, records);
+  if (transactions_) transactions_->end(transaction_id(origin_, message_.commit_lsn), origin_.time_us, records);
   position_.lsn = message_.commit_lsn;
   position_.open_commit = position_.changes = 0;
   return {};
@@ -203,12 +203,14 @@ TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, std
     HW_TRY(tables_.fill_moved_row(table, position_.last->id, message_.before, message_.after));
   const std::size_t first = records.size();
   const auto appended = table.events->append_events(change, origin_, records);
-  if (transactions_) transactions_->add(table.events->full_name(), origin_, records, first);
+  if (transactions_)
+    transactions_->add(table.events->full_name(), transaction_id(origin_, origin_.lsn), origin_.time_us, records,
+                       first);
   if (is_delivered_) records.resize(first);
   if (appended || is_delivered_) return {};
-  return reject_row(*options_, *context_,
-                    fmt::format("the change of {} at {}: {}", table.events->full_name(), format_lsn(message_.lsn),
-                                appended.error().text));
+  return capture::reject_row(*options_, *context_,
+                             fmt::format("the change of {} at {}: {}", table.events->full_name(),
+                                         format_lsn(message_.lsn), appended.error().text));
 }
 
 TaskResult<> ChangeStream::confirm(Lsn lsn) {
@@ -219,7 +221,7 @@ TaskResult<> ChangeStream::confirm(Lsn lsn) {
 
 TaskResult<> ChangeStream::send_status(Reply reply) {
   const Lsn received = replay_.is_done() ? position_.lsn : replay_.start();
-  return connection_.write_copy(status_update(received, confirmed_, wall_clock_us(), reply));
+  return connection_.write_copy(status_update(received, confirmed_, capture::wall_clock_us(), reply));
 }
 
 }  // namespace highwater::connect::postgres_source

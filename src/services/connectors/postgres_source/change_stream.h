@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "services/connectors/capture/metadata_records.h"
 #include "services/connectors/postgres_source/incremental_snapshot.h"
-#include "services/connectors/postgres_source/metadata_records.h"
 #include "services/connectors/postgres_source/replication.h"
 #include "services/connectors/postgres_source/stream_tables.h"
 
@@ -48,7 +48,7 @@ class ChangeStream {
   const Options* options_;
   SourceContext* context_;
   StreamTables tables_;
-  std::optional<TransactionRecords> transactions_;
+  std::optional<capture::TransactionRecords> transactions_;
   Message message_;
   Origin origin_;
 

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <bit>
-#include <cctype>
 #include <vector>
 
 #include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
 #include "foundation/json/json.h"
 #include "services/connect/api/config.h"
 #include "services/connectors/postgres/bytea_text.h"
@@ -16,15 +14,13 @@
 namespace highwater::connect::postgres_source {
 namespace {
 
+using capture::DecimalMode;
+using capture::semantic_schema;
 using serde::Decimal;
 
 // Debezium's values, which are those of the JDBC driver.
 constexpr std::int64_t infinite_future = 9'223'372'036'825'200'000;
 constexpr std::int64_t infinite_past = -9'223'372'036'832'400'000;
-
-Schema logical(Type type, const char* name) {
-  return Schema(type).with_name(std::string("io.debezium.") + name).with_version(1);
-}
 
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> names) {
   return std::ranges::count(names, name) > 0;
@@ -97,16 +93,6 @@ std::optional<Value> parse_hstore(std::string_view text, Type type) {
   return type == Type::string ? Value::string(object.dump()) : Value::map(std::move(entries));
 }
 
-Schema point_schema() {
-  return Schema::structure({{"x", Type::float64},
-                            {"y", Type::float64},
-                            {"wkb", Schema(Type::bytes).optional()},
-                            {"srid", Schema(Type::int32).optional()}})
-      .with_name("io.debezium.data.geometry.Point")
-      .with_version(1)
-      .with_doc("Geometry (POINT)");
-}
-
 // (1.5,2)
 std::optional<Value> parse_point(std::string_view text) {
   const std::size_t comma = text.find(',');
@@ -124,8 +110,8 @@ std::optional<Value> parse_point(std::string_view text) {
 }  // namespace
 
 ColumnType ColumnType::find_numeric(std::int32_t modifier, const TypeOptions& options) {
-  if (options.decimal_mode == "double") return {Form::floating, Type::float64};
-  const bool is_text = options.decimal_mode == "string";
+  if (options.modes.decimal == DecimalMode::floating) return {Form::floating, Type::float64};
+  const bool is_text = options.modes.decimal == DecimalMode::text;
   if (modifier < 4) {
     if (is_text) return {Form::number_text, Type::string};
     return {Form::variable_decimal, Schema::structure({{"scale", Type::int32}, {"value", Type::bytes}})
@@ -134,45 +120,37 @@ ColumnType ColumnType::find_numeric(std::int32_t modifier, const TypeOptions& op
                                         .with_doc("Variable scaled decimal")};
   }
   const int scale = numeric_scale(modifier);
-  ColumnType type(Form::decimal, is_text ? Type::string : Schema::decimal(numeric_precision(modifier), scale));
+  ColumnType type(Form::decimal, capture::decimal_schema(options.modes.decimal, numeric_precision(modifier), scale));
   type.scale_ = scale;
   return type;
 }
 
 ColumnType ColumnType::find_binary(const TypeOptions& options) {
-  const std::string& mode = options.binary_mode;
-  if (mode == "bytes") return {Form::bytes, Type::bytes};
-  return {mode == "hex" ? Form::hex : mode == "base64" ? Form::base64 : Form::base64_url, Type::string};
+  ColumnType type(Form::binary, capture::binary_schema(options.modes.binary));
+  type.binary_mode_ = options.modes.binary;
+  return type;
 }
 
 std::optional<ColumnType> ColumnType::find_temporal(const TypeInfo& info, const TypeOptions& options) {
-  const bool is_connect = options.time_mode == "connect";
   const int digits = info.modifier < 0 ? 6 : info.modifier;
-  const bool is_coarse = digits <= 3 && !info.is_array;
-  if (info.name == "date") return ColumnType(Form::date, is_connect ? Type::date : logical(Type::int32, "time.Date"));
-  if (info.name == "time") {
-    if (is_connect) return ColumnType(Form::time, Type::time, 1000);
-    if (is_coarse && options.time_mode == "adaptive")
-      return ColumnType(Form::time, logical(Type::int32, "time.Time"), 1000);
-    return ColumnType(Form::time, logical(Type::int64, "time.MicroTime"));
+  if (info.name == "date") return ColumnType(Form::date, capture::date_schema(options.modes.time));
+  if (info.name == "time" || info.name == "timestamp") {
+    const bool is_time = info.name == "time";
+    const auto [schema, unit_us] =
+        (is_time ? capture::time_schema : capture::timestamp_schema)(options.modes.time, info.is_array ? 6 : digits);
+    return ColumnType(is_time ? Form::time : Form::timestamp, schema, unit_us);
   }
-  if (info.name == "timestamp") {
-    if (is_connect) return ColumnType(Form::timestamp, Type::timestamp, 1000);
-    if (is_coarse) return ColumnType(Form::timestamp, logical(Type::int64, "time.Timestamp"), 1000);
-    return ColumnType(Form::timestamp, logical(Type::int64, "time.MicroTimestamp"));
-  }
-  if (info.name == "timetz") return ColumnType(Form::zoned_time, logical(Type::string, "time.ZonedTime"), 0);
+  if (info.name == "timetz") return ColumnType(Form::zoned_time, semantic_schema(Type::string, "time.ZonedTime"), 0);
   if (info.name == "timestamptz")
-    return ColumnType(Form::zoned_timestamp, logical(Type::string, "time.ZonedTimestamp"), digits);
+    return ColumnType(Form::zoned_timestamp, semantic_schema(Type::string, "time.ZonedTimestamp"), digits);
   if (info.name != "interval") return std::nullopt;
-  return ColumnType(Form::interval, options.has_text_intervals ? logical(Type::string, "time.Interval")
-                                                               : logical(Type::int64, "time.MicroDuration"));
+  return ColumnType(Form::interval, options.has_text_intervals ? semantic_schema(Type::string, "time.Interval")
+                                                               : semantic_schema(Type::int64, "time.MicroDuration"));
 }
 
 std::optional<ColumnType> ColumnType::find_scalar(const TypeInfo& info, const TypeOptions& options) {
   const std::string& name = info.name;
-  if (info.is_enum)
-    return ColumnType(Form::text, logical(Type::string, "data.Enum").with_parameter("allowed", info.labels));
+  if (info.is_enum) return ColumnType(Form::text, capture::enum_schema(info.labels));
   if (is_one_of(name, {"text", "varchar", "bpchar", "char", "name", "citext", "inet", "cidr", "macaddr", "macaddr8",
                        "int4range", "int8range", "numrange", "tsrange", "tstzrange", "daterange"}))
     return ColumnType(Form::text, Type::string);
@@ -185,18 +163,16 @@ std::optional<ColumnType> ColumnType::find_scalar(const TypeInfo& info, const Ty
   if (name == "numeric") return find_numeric(info.modifier, options);
   if (name == "money") return find_numeric(4 + options.money_digits, options);
   if (name == "bytea") return find_binary(options);
-  if (name == "point") return ColumnType(Form::point, point_schema());
+  if (name == "point") return ColumnType(Form::point, capture::point_schema());
   if (name == "hstore")
     return ColumnType(Form::hstore, options.has_hstore_maps ? Schema::map(Type::string, Schema(Type::string).optional())
-                                                            : logical(Type::string, "data.Json"));
-  if (name == "json" || name == "jsonb") return ColumnType(Form::text, logical(Type::string, "data.Json"));
-  if (name == "uuid") return ColumnType(Form::text, logical(Type::string, "data.Uuid"));
-  if (name == "xml") return ColumnType(Form::text, logical(Type::string, "data.Xml"));
-  if (name == "ltree") return ColumnType(Form::text, logical(Type::string, "data.Ltree"));
-  if (name == "bit" || name == "varbit") {
-    const std::string length = std::to_string(info.modifier < 0 ? INT32_MAX : info.modifier);
-    return ColumnType(Form::bits, logical(Type::bytes, "data.Bits").with_parameter("length", length));
-  }
+                                                            : semantic_schema(Type::string, "data.Json"));
+  if (name == "json" || name == "jsonb") return ColumnType(Form::text, semantic_schema(Type::string, "data.Json"));
+  if (name == "uuid") return ColumnType(Form::text, semantic_schema(Type::string, "data.Uuid"));
+  if (name == "xml") return ColumnType(Form::text, semantic_schema(Type::string, "data.Xml"));
+  if (name == "ltree") return ColumnType(Form::text, semantic_schema(Type::string, "data.Ltree"));
+  if (name == "bit" || name == "varbit")
+    return ColumnType(Form::bits, capture::bits_schema(info.modifier < 0 ? INT32_MAX : info.modifier));
   return find_temporal(info, options);
 }
 
@@ -221,10 +197,7 @@ std::optional<Value> ColumnType::parse_scalar(std::string_view text) const {
       return Value::boolean(text.starts_with('t') || text == "1");
     case Form::integer:
       return as_integer(scalar_.type(), whole_number<std::int64_t>(text));
-    case Form::bytes:
-    case Form::base64:
-    case Form::base64_url:
-    case Form::hex:
+    case Form::binary:
       return parse_binary(text);
     case Form::bits:
       return parse_bits(text);
@@ -265,11 +238,8 @@ std::optional<Value> ColumnType::parse_number(std::string_view text) const {
 
 std::optional<Value> ColumnType::parse_binary(std::string_view text) const {
   if (!take_separator(text, "\\x") || text.size() % 2 != 0) return std::nullopt;
-  if (form_ == Form::hex) return Value::string(text);
-  const std::string bytes = postgres::bytes_of_hex(text);
-  if (form_ == Form::bytes) return Value::bytes(bytes);
-  const std::string encoded = crypto::encode_base64(bytes);
-  return Value::string(form_ == Form::base64 ? encoded : replace_all(replace_all(encoded, "+", "-"), "/", "_"));
+  if (binary_mode_ == capture::BinaryMode::hex) return Value::string(text);
+  return capture::binary_value(binary_mode_, postgres::bytes_of_hex(text));
 }
 
 std::optional<Value> ColumnType::parse_temporal(std::string_view text) const {
@@ -316,10 +286,7 @@ Value ColumnType::zero() const {
     case Form::verbatim:
     case Form::hstore:
       return of("");
-    case Form::bytes:
-    case Form::base64:
-    case Form::base64_url:
-    case Form::hex:
+    case Form::binary:
       return of("\\x");
     case Form::point:
       return of("(0,0)");
@@ -360,15 +327,11 @@ Value ColumnType::default_value(std::string_view expression) const {
 }
 
 Schema with_source_type(const Schema& schema, const TypeInfo& info) {
-  const std::string prefix = "__debezium.source.column.";
-  if (schema.parameter(prefix + "type")) return schema;
-  std::string name = info.full_name();
-  for (char& letter : name) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-  const Schema named = schema.with_parameter(prefix + "type", name);
+  if (schema.parameter("__debezium.source.column.type")) return schema;
   const auto sized = [&](int length, int scale) {
-    return named.with_parameter(prefix + "length", std::to_string(length))
-        .with_parameter(prefix + "scale", std::to_string(scale));
+    return capture::with_source_type(schema, info.full_name(), length, scale);
   };
+  const Schema named = capture::with_source_type(schema, info.full_name());
   if (info.modifier < 0) return named;
   if (info.name == "numeric") return sized(numeric_precision(info.modifier), numeric_scale(info.modifier));
   if (is_one_of(info.name, {"varchar", "bpchar"})) return sized(info.modifier - 4, 0);

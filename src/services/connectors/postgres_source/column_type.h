@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/api/record.h"
+#include "services/connectors/capture/semantic_types.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -24,9 +24,7 @@ struct TypeInfo {
 };
 
 struct TypeOptions {
-  std::string decimal_mode = "precise";
-  std::string time_mode = "adaptive";
-  std::string binary_mode = "bytes";
+  capture::TypeModes modes;
   bool has_text_intervals = false;
   bool has_hstore_maps = false;
   int money_digits = 2;
@@ -47,8 +45,10 @@ class ColumnType {
   // For a required column that the old row of a delete lacks.
   Value zero() const;
   // Whether it holds one string of characters, or of bytes, that may be replaced or cut.
-  bool is_plain_text() const { return form_ == Form::text && !is_array_ && scalar_.name().empty(); }
-  bool is_plain_bytes() const { return form_ == Form::bytes && !is_array_; }
+  bool is_plain() const {
+    return !is_array_ && ((form_ == Form::text && scalar_.name().empty()) ||
+                          (form_ == Form::binary && scalar_.type() == Type::bytes));
+  }
   // From a column's default expression; null if it has none that a schema can show.
   Value default_value(std::string_view expression) const;
 
@@ -61,10 +61,7 @@ class ColumnType {
     decimal,
     variable_decimal,
     number_text,
-    bytes,
-    base64,
-    base64_url,
-    hex,
+    binary,
     bits,
     point,
     hstore,
@@ -94,6 +91,7 @@ class ColumnType {
   std::int64_t unit_;               // microseconds in a unit of a time; digits of the fraction of a zoned one
   std::optional<int> scale_;        // of a decimal
   std::optional<int> money_scale_;  // of the text, if it is money
+  capture::BinaryMode binary_mode_ = capture::BinaryMode::bytes;
   bool is_array_ = false;
 };
 

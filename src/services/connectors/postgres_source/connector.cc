@@ -1,4 +1,5 @@
 // The keys of Debezium's PostgreSQL connector, from release 0.9 to 3.3.
+#include "services/connectors/capture/keys.h"
 #include "services/connectors/postgres/placeholder.h"
 #include "services/connectors/postgres_source/options.h"
 #include "services/connectors/postgres_source/position.h"
@@ -12,7 +13,6 @@ using Keys = std::vector<ConfigKey>;
 Keys server_keys() {
   using enum KeyType;
   return {
-      {"topic.prefix", string, required, "Topics are named PREFIX.SCHEMA.TABLE."},
       {"database.hostname", string, required, "The server."},
       {"database.port", int32, "5432", "Its port.", "", 1, 65535},
       {"database.user", string, required, "A user with the REPLICATION attribute."},
@@ -47,83 +47,30 @@ Keys capture_keys() {
   return {
       {"schema.include.list", list, unset, "Patterns of the schemas to capture."},
       {"schema.exclude.list", list, unset, "Patterns of the schemas to leave out."},
-      {"table.include.list", list, unset, "Patterns of the SCHEMA.TABLE to capture."},
-      {"table.exclude.list", list, unset, "Patterns of the SCHEMA.TABLE to leave out."},
-      {"column.include.list", list, unset, "Patterns of the SCHEMA.TABLE.COLUMN to capture."},
-      {"column.exclude.list", list, unset, "Patterns of the SCHEMA.TABLE.COLUMN to leave out."},
-      {"skipped.operations", list, unset, "Operations without events: c, u, d, t or none. The default is t."},
-      {"truncate.handling.mode", string, unset, "Older form of skipped.operations=t or none.", "skip,include"},
-      {"skip.messages.without.change", boolean, "false", "Skip updates that change no captured column."},
-      {"event.processing.failure.handling.mode", string, "fail", "The others log and skip a row that has no event.",
-       "fail,warn,skip,ignore"},
-      {"snapshot.mode", string, "initial", "When to read the existing rows.",
-       "initial,initial_only,no_data,always,when_needed,never,schema_only,exported"},
-      {"snapshot.include.collection.list", list, unset, "Patterns of the SCHEMA.TABLE that a snapshot reads."},
-      {"snapshot.select.statement.overrides", list, unset, "The SCHEMA.TABLE that a snapshot reads with a query."},
-      {"snapshot.select.statement.overrides.", string, unset, "The query of each."},
-      {"signal.enabled.channels", list, "source", "Where signals come from: source, kafka."},
-      {"signal.data.collection", list, unset, "The SCHEMA.TABLE of the channel source."},
-      {"signal.kafka.topic", string, unset, "The topic of the channel kafka. The default is PREFIX-signal."},
-      {"incremental.snapshot.chunk.size", int32, "1024", "Rows per query of an incremental snapshot.", "", 1},
-      {"heartbeat.interval.ms", int32, "0", "Time between heartbeat records; 0 for none."},
-      {"heartbeat.action.query", string, unset, "Runs before each heartbeat."},
-      {"topic.heartbeat.prefix", string, "__debezium-heartbeat", "Heartbeats go to this name, a dot and topic.prefix."},
-      {"topic.heartbeat.name", string, unset, "Or to this topic."},
-      {"provide.transaction.metadata", boolean, "false", "Number the events of a transaction, and write its bounds."},
-      {"topic.transaction", string, "transaction", "The bounds go to topic.prefix, a dot and this name."},
-  };
-}
-
-Keys event_keys() {
-  using enum KeyType;
-  constexpr std::string_view name_modes = "none,avro,avro_unicode";
-  return {
-      {"message.key.columns", string, unset, "Keys other than the primary key, as in public.a:x,y;public.b:z."},
-      {"tombstones.on.delete", boolean, "true", "Write a tombstone after a delete."},
-      {"column.mask.with.", list, unset, "With N.chars: patterns of the columns that become N asterisks."},
-      {"column.truncate.to.", list, unset, "With N.chars: patterns of the text and bytea columns to shorten."},
-      {"column.propagate.source.type", list, unset, "Patterns of the columns whose schemas name their type."},
-      {"datatype.propagate.source.type", list, unset, "The same by SCHEMA.TABLE.TYPE."},
-      {"decimal.handling.mode", string, "precise", "The type of numeric and money.", "precise,double,string"},
       {"money.fraction.digits", int32, "2", "The scale of money as a decimal.", "", 0, 18},
-      {"time.precision.mode", string, "adaptive", "The types of times.", "adaptive,adaptive_time_microseconds,connect"},
-      {"binary.handling.mode", string, "bytes", "The type of bytea.", "bytes,base64,base64-url-safe,hex"},
       {"interval.handling.mode", string, "numeric", "The type of interval.", "numeric,string"},
       {"hstore.handling.mode", string, "json", "The type of hstore.", "json,map"},
-      {"include.unknown.datatypes", boolean, "false", "Write other types as the bytes of their text."},
       {"highwater.text.types", list, unset, "Patterns of the types to write as PostgreSQL's text, as in timetz,_int4."},
       {"unavailable.value.placeholder", string, postgres::default_placeholder, "Stands for an unchanged TOAST value."},
-      {"schema.name.adjustment.mode", string, "none", "Make the names of schemas valid in Avro.", name_modes},
-      {"field.name.adjustment.mode", string, "none", "Make the names of fields valid in Avro.", name_modes},
-      {"sanitize.field.names", boolean, unset, "Older form of field.name.adjustment.mode=avro."},
   };
 }
 
 Keys older_keys() {
   return {
-      older_key("database.server.name", "topic.prefix"),
       older_key("schema.whitelist", "schema.include.list"),
       older_key("schema.blacklist", "schema.exclude.list"),
-      older_key("table.whitelist", "table.include.list"),
-      older_key("table.blacklist", "table.exclude.list"),
-      older_key("column.whitelist", "column.include.list"),
-      older_key("column.blacklist", "column.exclude.list"),
       older_key("slot.drop_on_stop", "slot.drop.on.stop"),
-      older_key("heartbeat.topics.prefix", "topic.heartbeat.prefix"),
       older_key("toasted.value.placeholder", "unavailable.value.placeholder"),
   };
 }
 
 Keys refused_keys() {
-  constexpr std::string_view reroute = "Rename topics with the transform RegexRouter or ByLogicalTableRouter.";
   constexpr std::string_view tls = "Use database.sslmode, database.sslrootcert, database.sslcert and database.sslkey.";
   constexpr std::string_view flush =
       "The slot advances to the committed offsets; keep a second slot to retain the log.";
   Keys keys{
-      refused_key("topic.naming.strategy", reroute, "io.debezium.schema.SchemaTopicNamingStrategy"),
-      refused_key("topic.delimiter", reroute, "."),
-      refused_key("topic.selection.strategy", reroute, "topic_per_table"),
-      refused_key("transaction.topic", "Use topic.transaction.", "${database.server.name}.transaction"),
+      refused_key("topic.naming.strategy", capture::how_to_rename_topics,
+                  "io.debezium.schema.SchemaTopicNamingStrategy"),
       refused_key("database.ssl", tls, "false"),
       refused_key("database.ssl.mode", tls, "disable,disabled,prefer,preferred"),
       refused_key("database.sslfactory", tls,
@@ -134,13 +81,8 @@ Keys refused_keys() {
       refused_key("lsn.flush.mode", flush, "connector,connector_and_driver"),
       refused_key("offset.mismatch.strategy", "To skip changes, set the connector's offset.",
                   "no_validation,trust_offset"),
-      refused_key("snapshot.query.mode", "Use snapshot.select.statement.overrides.", "select_all"),
-      refused_key("source.struct.version", "Events have the source block of Debezium 3.2.", "v2"),
       refused_key("sourceinfo.struct.maker", "Events have the source block of Debezium 3.2.",
                   "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker"),
-      refused_key("transaction.metadata.factory", "Events have the default transaction block.",
-                  "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory"),
-      refused_key("column.mask.hash.", "Use column.mask.with.N.chars or column.exclude.list."),
       refused_key("converters", "Use highwater.text.types, or the transforms Cast and TimestampConverter."),
       refused_key("post.processors", "For unchanged TOAST values, set REPLICA IDENTITY FULL."),
       refused_key("message.prefix.include.list", "Logical messages are not read; use an outbox table."),
@@ -159,15 +101,8 @@ Keys refused_keys() {
 
 Keys unused_keys() {
   Keys keys;
-  add_unused_keys(keys,
-                  {"max.batch.size", "max.queue.size", "max.queue.size.in.bytes", "snapshot.fetch.size",
-                   "query.fetch.size", "rows.fetch.size"},
-                  "Batches are limited in bytes.");
-  add_unused_keys(keys, {"poll.interval.ms", "signal.poll.interval.ms", "snapshot.delay.ms", "streaming.delay.ms"},
-                  "Reading starts at once, and changes are read as they arrive.");
-  add_unused_keys(
-      keys, {"errors.max.retries", "retriable.restart.connector.wait.ms", "slot.max.retries", "slot.retry.delay.ms"},
-      "See errors.retry.timeout and errors.retry.delay.max.ms.");
+  add_unused_keys(keys, {"slot.max.retries", "slot.retry.delay.ms"},
+                  "See errors.retry.timeout and errors.retry.delay.max.ms.");
   add_unused_keys(
       keys,
       {"database.tcpKeepAlive", "database.query.timeout.ms", "database.connectTimeout", "database.socketTimeout",
@@ -177,17 +112,9 @@ Keys unused_keys() {
                   {"snapshot.max.threads", "snapshot.locking.mode", "snapshot.locking.mode.custom.name",
                    "snapshot.isolation.mode", "snapshot.tables.order.by.row.count"},
                   "A snapshot reads the tables by name in one transaction, and blocks no writes.");
-  add_unused_keys(keys,
-                  {"snapshot.mode.configuration.based.", "snapshot.mode.custom.name", "snapshot.custom.class",
-                   "snapshot.query.mode.custom.name"},
-                  "It belongs to a mode that is not in use.");
   add_unused_keys(
       keys, {"read.only", "incremental.snapshot.watermarking.strategy", "incremental.snapshot.allow.schema.changes"},
       "Incremental snapshots never write to the database, and follow changes of columns.");
-  add_unused_keys(keys, {"signal.kafka.", "signal.consumer."},
-                  "Signals are read from the worker's cluster; see consumer.override.");
-  add_unused_keys(keys, {"notification.", "custom.metric.tags", "openlineage.", "xmin.fetch.interval.ms"},
-                  "See the connector's status, offsets and log.");
   add_unused_keys(keys,
                   {"include.schema.changes", "include.schema.comments", "schema.history.", "database.history",
                    "database.history.", "schema.refresh.mode"},
@@ -196,22 +123,16 @@ Keys unused_keys() {
                   {"database.server.id", "database.include.list", "database.exclude.list", "database.whitelist",
                    "database.blacklist", "database.schema"},
                   "Debezium ignores it for PostgreSQL too; see database.dbname and schema.include.list.");
-  add_unused_keys(keys, {"event.converting.failure.handling.mode"},
-                  "A value without a form is a bad record; see errors.tolerance.");
+  add_unused_keys(keys, {"xmin.fetch.interval.ms"}, "See the connector's status, offsets and log.");
   add_unused_keys(keys, {"message.prefix.exclude.list"}, "Logical messages are not read.");
-  add_unused_keys(keys, {"table.ignore.builtin"}, "System tables are never captured.");
-  add_unused_keys(
-      keys,
-      {"extended.headers.enabled", "topic.cache.size", "executor.shutdown.timeout.ms", "guardrail.", "signal.file"},
-      "");
   return keys;
 }
 
 Keys change_source_keys() {
   Keys keys;
-  for (const Keys& part : {server_keys(), capture_keys(), event_keys(), older_keys(), refused_keys(), unused_keys()})
+  for (const Keys& part : {server_keys(), capture_keys(), older_keys(), refused_keys(), unused_keys()})
     keys.insert(keys.end(), part.begin(), part.end());
-  return keys;
+  return capture::with_common_keys(std::move(keys));
 }
 
 void validate_change_source(Config& config) { const postgres_source::Options options(config); }
@@ -221,15 +142,6 @@ Result<void> validate_position(const SourceOffset& offset) {
   if (!offset.offset.is_null() && !postgres_source::Position::from_json(offset.offset))
     return failure(R"(the offset must be {"lsn": NUMBER})");
   return {};
-}
-
-OtherTopics heartbeat_and_signal_topics(const Config& config) {
-  Config copy = config;
-  const postgres_source::Options options(copy);
-  OtherTopics topics;
-  if (!options.heartbeat_topic.empty()) topics.written.push_back(options.heartbeat_topic);
-  if (!options.signal_topic.empty()) topics.read.push_back(options.signal_topic);
-  return topics;
 }
 
 }  // namespace
@@ -244,7 +156,7 @@ void add_postgres_source_connectors(std::vector<ConnectorClass>& classes) {
                      .supports_exactly_once = true,
                      .defines_transactions = true,
                      .validate_offset = validate_position,
-                     .other_topics = heartbeat_and_signal_topics});
+                     .other_topics = capture::heartbeat_and_signal_topics});
 }
 
 }  // namespace highwater::connect

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "services/connectors/postgres_source/signals.h"
+#include "services/connectors/capture/signals.h"
 #include "services/connectors/postgres_source/visibility.h"
 
 namespace highwater::connect::postgres_source {
@@ -81,31 +81,31 @@ TEST_CASE("visibility survives a wraparound of transaction ids") {
 
 TEST_CASE("signals change the queue of snapshots, which an offset keeps") {
   const std::vector<std::string> tables{"s.a", "s.b", "t.c"};
-  SnapshotQueue queue;
+  capture::SnapshotQueue queue;
   const auto apply = [&](const char* type, std::string_view data) {
     return queue.apply({"1", type, *Json::parse(data)}, tables).has_value();
   };
   CHECK(!apply("execute-snapshot", R"({"data-collections":["s.z", "("]})"));
   CHECK(apply("execute-snapshot", R"({"data-collections":["s\\..*","\"s\".\"b\""],"additional-conditions":[
       {"data-collection":"s.b","filter":"n > 1"},{"data-collection":".*b","filter":"false"}]})"));
-  CHECK(queue.requests == std::deque<SnapshotRequest>{{"s.a"}, {"s.b", "n > 1"}});
+  CHECK(queue.requests == std::deque<capture::SnapshotRequest>{{"s.a"}, {"s.b", "n > 1"}});
   queue.progress = {{"id"}, {"5"}, {"9"}};
   CHECK(apply("pause-snapshot", "{}"));
   Json offset = Json::object();
   queue.add_to(offset);
-  queue = SnapshotQueue::from_offset(offset);
+  queue = capture::SnapshotQueue::from_offset(offset);
   CHECK(queue.is_paused);
   CHECK(queue.progress.last == std::vector<std::string>{"5"});
   CHECK(apply("stop-snapshot", R"({"data-collections":["s.a"]})"));
-  CHECK(queue.requests == std::deque<SnapshotRequest>{{"s.b", "n > 1"}});
+  CHECK(queue.requests == std::deque<capture::SnapshotRequest>{{"s.b", "n > 1"}});
   CHECK(queue.progress.last.empty());
   CHECK(apply("stop-snapshot", "{}"));
   CHECK(!queue.is_paused);
   CHECK(!apply("other", "{}"));
 
   for (const char* list : {R"([{"incremental_snapshot_collections_id":"s.a"}])", "s.a"})
-    CHECK(SnapshotQueue::from_offset(Json::object({{"incremental_snapshot_collections", list}})).requests ==
-          std::deque<SnapshotRequest>{{"s.a"}});
+    CHECK(capture::SnapshotQueue::from_offset(Json::object({{"incremental_snapshot_collections", list}})).requests ==
+          std::deque<capture::SnapshotRequest>{{"s.a"}});
 }
 
 }  // namespace

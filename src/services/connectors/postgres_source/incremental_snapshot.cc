@@ -7,8 +7,6 @@
 #include <map>
 
 #include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -16,7 +14,7 @@ namespace {
 using Texts = std::vector<std::string>;
 
 constexpr std::size_t max_streamed_ids = 1 << 16;
-constexpr std::size_t chunk_bytes = 8 * batch_bytes;
+constexpr std::size_t chunk_bytes = 8 * capture::batch_bytes;
 constexpr std::size_t max_chunk_bytes = 8 * chunk_bytes;  // with rows of equal surrogate keys
 constexpr Milliseconds retry_delay{100};
 // The log may end within a record, which the stream cannot pass. An early chunk is valid too.
@@ -55,31 +53,20 @@ TaskResult<Texts> order_columns(const Attributes& attributes, const std::string&
 
 }  // namespace
 
-TaskResult<> IncrementalSnapshot::on_signal(const Signal& signal) {
-  if (signal.type.starts_with("snapshot-window-")) return {};  // Debezium's own marks
-  const std::string name = printable(fmt::format("{:.200} of type {:.200}", signal.id, signal.type));
-  if (signal.type == "log") {
-    context_.log().info("Signal {}: {}", name, printable(signal.data["message"].text().substr(0, 2000)));
-    return {};
-  }
+TaskResult<> IncrementalSnapshot::on_signal(const capture::Signal& signal) {
   Texts names;
   if (signal.type == "execute-snapshot") {
     HW_ASSIGN(const std::vector<CapturedTable> tables, captured_tables());
     for (const CapturedTable& table : tables) names.push_back(full_name(table.relation));
   }
-  if (const auto applied = queue_.apply(signal, names); applied) {
-    context_.log().info("Received the signal {}; {} tables are waiting for a snapshot", name, queue_.requests.size());
-  } else {
-    context_.log().error("Ignoring the signal {}: {}", name, applied.error().text);
-  }
-  on_queue_change();
+  if (queue_.receive(signal, names, context_.log())) on_queue_change();
   return {};
 }
 
 void IncrementalSnapshot::on_queue_change() {
   chunk_.reset();
   scan_.reset();
-  if (!has_work()) connection_.reset();
+  if (!queue_.has_work()) connection_.reset();
   due_ = {};
   has_changed_ = true;
   context_.report_waiting("");
@@ -106,7 +93,7 @@ void IncrementalSnapshot::on_transaction(std::uint32_t id, std::vector<Record>& 
 
 TaskResult<> IncrementalSnapshot::advance(Lsn lsn, std::vector<Record>& records) {
   if (std::exchange(reached_, lsn) != lsn && chunk_) due_ = Clock::now() + longest_standstill;
-  if (!chunk_ && has_work() && Clock::now() >= due_) HW_TRY(read_chunk());
+  if (!chunk_ && queue_.has_work() && Clock::now() >= due_) HW_TRY(read_chunk());
   if (chunk_ && (lsn >= chunk_->lsn || Clock::now() >= due_)) deliver(records);
   return {};
 }
@@ -156,7 +143,7 @@ TaskResult<> IncrementalSnapshot::read_chunk() {
     on_queue_change();
     return {};
   }
-  for (const std::string& reason : bad_rows) HW_TRY(reject_row(options_, context_, reason));
+  for (const std::string& reason : bad_rows) HW_TRY(capture::reject_row(options_, context_, reason));
   chunk_ = std::move(chunk);
   due_ = Clock::now() + longest_standstill;
   return {};
@@ -173,7 +160,7 @@ TaskResult<> IncrementalSnapshot::start_scan() {
 
 // The query gives the cells of a tuple, then the columns of the order. Empty if the table has no rows.
 TaskResult<std::string> IncrementalSnapshot::prepare_query(Chunk& chunk) {
-  const SnapshotRequest& request = queue_.requests.front();
+  const capture::SnapshotRequest& request = queue_.requests.front();
   const CapturedTable& captured = scan_->captured;
   HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, captured.relation));
   HW_ASSIGN(const Texts order, order_columns(attributes, request.surrogate_key));
@@ -183,7 +170,7 @@ TaskResult<std::string> IncrementalSnapshot::prepare_query(Chunk& chunk) {
     scan_->columns = relation.columns;
   }
   const std::string key = quoted_list(order, postgres::quote_name);
-  SnapshotProgress& progress = chunk.progress;
+  capture::SnapshotProgress& progress = chunk.progress;
   HW_ASSIGN(const postgres::Rows defined,
             connection_->query(fmt::format(definition_query, relation.id, quoted_list(order, postgres::quote_text))));
   if (progress.columns != order || progress.definition != defined.text(0, 0)) {
@@ -208,8 +195,8 @@ TaskResult<> IncrementalSnapshot::read_rows(Chunk& chunk, Texts& bad_rows) {
   chunk.is_last = query.empty();
   if (query.empty()) return {};
   HW_TRY(connection_->query_one(query));
-  const std::int64_t now_us = wall_clock_us();
-  const Origin origin{.time_us = now_us, .now_us = now_us, .lsn = chunk.lsn, .snapshot = "incremental"};
+  const std::int64_t now_us = capture::wall_clock_us();
+  const Origin origin{.time_us = now_us, .now_us = now_us, .lsn = chunk.lsn, .is_incremental = true};
   const std::size_t cell_count = scan_->columns.size();
   std::string buffer;
   Tuple cells;
@@ -231,7 +218,7 @@ TaskResult<> IncrementalSnapshot::read_rows(Chunk& chunk, Texts& bad_rows) {
     if (is_full) continue;
     if (bytes > max_chunk_bytes) return fatal("too many rows have the same surrogate-key");
     ++rows;
-    bytes += data.bytes.size() + event_overhead_bytes;
+    bytes += data.bytes.size() + capture::event_overhead_bytes;
     chunk.progress.last = std::move(key);
     cells.resize(cell_count);
     if (const auto appended = scan_->table->append_events({.after = &cells}, origin, chunk.records); !appended)

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "services/connectors/capture/signals.h"
 #include "services/connectors/postgres_source/position.h"
 #include "services/connectors/postgres_source/publication.h"
-#include "services/connectors/postgres_source/signals.h"
 #include "services/connectors/postgres_source/visibility.h"
 
 namespace highwater::connect::postgres_source {
@@ -24,10 +24,10 @@ using Clock = std::chrono::steady_clock;
 class IncrementalSnapshot {
  public:
   IncrementalSnapshot(const Json& offset, const Options& options, SourceContext& context)
-      : options_(options), context_(context), queue_(SnapshotQueue::from_offset(offset)) {}
+      : options_(options), context_(context), queue_(capture::SnapshotQueue::from_offset(offset)) {}
 
   // A wrong signal is logged, because it would come again after a failure.
-  TaskResult<> on_signal(const Signal& signal);
+  TaskResult<> on_signal(const capture::Signal& signal);
   // Before the stream delivers anything of the transaction.
   void on_transaction(std::uint32_t id, std::vector<Record>& records);
   // When a stream starts: the last transaction of its position.
@@ -37,7 +37,7 @@ class IncrementalSnapshot {
   // Between transactions, when those before `lsn` are delivered. Reads or delivers a chunk.
   TaskResult<> advance(Lsn lsn, std::vector<Record>& records);
   // When advance() has work even if the stream stands still.
-  Clock::time_point due() const { return has_work() ? due_ : Clock::time_point::max(); }
+  Clock::time_point due() const { return queue_.has_work() ? due_ : Clock::time_point::max(); }
 
   // Whether add_to() gives something else than at the last call.
   bool take_changed() { return std::exchange(has_changed_, false); }
@@ -48,7 +48,7 @@ class IncrementalSnapshot {
     Visibility visibility;
     Lsn lsn = 0;  // the end of the log at the query
     std::vector<Record> records;
-    SnapshotProgress progress;  // after them
+    capture::SnapshotProgress progress;  // after them
     bool is_last = false;
   };
   // The table of the first request.
@@ -59,7 +59,6 @@ class IncrementalSnapshot {
     std::int64_t chunk_rows = 0;  // less than configured while rows are large
   };
 
-  bool has_work() const { return !queue_.requests.empty() && !queue_.is_paused; }
   TaskResult<std::vector<CapturedTable>> captured_tables();
   TaskResult<> read_chunk();
   TaskResult<> start_scan();
@@ -70,7 +69,7 @@ class IncrementalSnapshot {
 
   const Options& options_;
   SourceContext& context_;
-  SnapshotQueue queue_;
+  capture::SnapshotQueue queue_;
   bool has_changed_ = false;
   std::deque<std::uint32_t> streamed_;  // the latest transactions that no chunk has seen yet
   // These three exist only while there is work.

@@ -1,6 +1,6 @@
 #include "services/connectors/postgres_source/position.h"
 
-#include <chrono>
+#include "services/connectors/capture/envelope.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -26,7 +26,7 @@ Json Position::to_json() const {
   Json offset = Json::object({{"lsn", lsn},
                               {"lsn_commit", lsn},
                               {"lsn_proc", lsn},
-                              {"ts_usec", wall_clock_us()},
+                              {"ts_usec", capture::wall_clock_us()},
                               {"open_commit", open_commit},
                               {"open_changes", changes},
                               {"history_lsn", lsn},
@@ -39,11 +39,6 @@ Json Position::to_json() const {
   offset.add("last_xid", last->id);
   offset.add("publication", last->publication);
   return offset;
-}
-
-std::int64_t wall_clock_us() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
 }
 
 }  // namespace highwater::connect::postgres_source

@@ -38,6 +38,4 @@ struct Position {
   std::optional<LastTransaction> last;
 };
 
-std::int64_t wall_clock_us();
-
 }  // namespace highwater::connect::postgres_source

@@ -183,7 +183,7 @@ TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables,
 }
 
 TaskResult<> set_replica_identity(Connection& connection, const CatalogTable& table, const Options& options) {
-  const auto rule = std::ranges::find_if(options.replica_identities, [&](const TableRule& known) {
+  const auto rule = std::ranges::find_if(options.replica_identities, [&](const capture::TableRule& known) {
     return known.tables.matches(full_name(table.relation));
   });
   if (!table.is_captured || rule == options.replica_identities.end() || rule->value == table.replica_identity)

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "foundation/base/try.h"
-#include "services/connectors/postgres_source/position.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -31,7 +30,7 @@ TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const
 
   Snapshot snapshot(std::move(connection), options, context);
   snapshot.tables_ = std::move(tables);
-  snapshot.origin_ = {.time_us = wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
+  snapshot.origin_ = {.time_us = capture::wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
   return snapshot;
 }
 
@@ -49,6 +48,7 @@ TaskResult<> Snapshot::start_table(const CapturedTable& captured) {
                                          source, captured.row_filter.empty() ? "true" : captured.row_filter)));
   context_->log().info("Reading the table {}", table.full_name());
   table_ = std::move(table);
+  marker_.start_table();
   return {};
 }
 
@@ -65,49 +65,34 @@ TaskResult<std::string> Snapshot::override_source(const std::string& query, cons
 }
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
-  origin_.now_us = wall_clock_us();
-  for (std::size_t bytes = 0; bytes < batch_bytes;) {
-    TaskResult<> step;
+  origin_.now_us = capture::wall_clock_us();
+  for (std::size_t bytes = 0; bytes < capture::batch_bytes;) {
     if (table_) {
-      const auto data = connection_.read_copy(Milliseconds(100));
-      if (!data) return std::unexpected(data.error());
-      if (data->is_end) {
-        if (!previous_table_ && !held_phase_.empty()) previous_table_ = std::move(table_);
+      HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(100)));
+      if (data.is_end) {
         table_.reset();
         continue;
       }
-      if (data->bytes.empty()) return false;
-      bytes += data->bytes.size() + event_overhead_bytes;
-      step = hold(data->bytes, records);
+      if (data.bytes.empty()) return false;
+      bytes += data.bytes.size() + capture::event_overhead_bytes;
+      HW_TRY(append_row(data.bytes, records));
     } else if (next_table_ < tables_.size()) {
-      step = start_table(tables_[next_table_++]);
-    } else if (step = release("last", records); step) {
+      HW_TRY(start_table(tables_[next_table_++]));
+    } else {
+      marker_.finish(records);
       return true;
     }
-    if (!step) return std::unexpected(step.error());
   }
   return false;
 }
 
-TaskResult<> Snapshot::hold(std::string_view line, std::vector<Record>& records) {
-  const std::string_view phase = held_phase_.empty() ? "first" : previous_table_ ? "first_in_data_collection" : "true";
-  const bool ends_table = previous_table_ && held_phase_ != "first";
-  if (auto released = release(ends_table ? "last_in_data_collection" : held_phase_, records); !released)
-    return released;
-  previous_table_.reset();
-  held_line_ = line;
-  held_phase_ = phase;
+TaskResult<> Snapshot::append_row(std::string_view line, std::vector<Record>& records) {
+  parse_copy_row(line, buffer_, cells_);
+  if (const auto appended = table_->append_events({.after = &cells_}, origin_, records); !appended)
+    return capture::reject_row(*options_, *context_,
+                               fmt::format("a row of {}: {}", table_->full_name(), appended.error().text));
+  marker_.hold_last(records);
   return {};
-}
-
-TaskResult<> Snapshot::release(std::string_view phase, std::vector<Record>& records) {
-  std::optional<Table>& table = previous_table_ ? previous_table_ : table_;
-  if (held_phase_.empty() || !table) return {};
-  parse_copy_row(held_line_, buffer_, cells_);
-  origin_.snapshot = phase;
-  const auto appended = table->append_events({.after = &cells_}, origin_, records);
-  if (appended) return {};
-  return reject_row(*options_, *context_, fmt::format("a row of {}: {}", table->full_name(), appended.error().text));
 }
 
 }  // namespace highwater::connect::postgres_source

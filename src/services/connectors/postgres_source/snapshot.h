@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "services/connectors/capture/snapshot_marker.h"
 #include "services/connectors/postgres_source/publication.h"
 
 namespace highwater::connect::postgres_source {
@@ -26,8 +27,7 @@ class Snapshot {
   TaskResult<> start_table(const CapturedTable& captured);
   TaskResult<std::string> override_source(const std::string& query, const Relation& relation,
                                           const Attributes& attributes);
-  TaskResult<> hold(std::string_view line, std::vector<Record>& records);
-  TaskResult<> release(std::string_view phase, std::vector<Record>& records);
+  TaskResult<> append_row(std::string_view line, std::vector<Record>& records);
 
   postgres::Connection connection_;
   const Options* options_;
@@ -36,15 +36,9 @@ class Snapshot {
   std::size_t next_table_ = 0;
   Origin origin_;
   std::optional<Table> table_;  // being copied
-  // An event says whether its row is the last, so each row waits for the next.
-  std::optional<Table> previous_table_;  // if the held row is its last
-  std::string held_line_;
-  std::string_view held_phase_;  // empty before the first row
+  capture::SnapshotMarker marker_;
   std::string buffer_;
   Tuple cells_;
 };
-
-inline constexpr std::size_t batch_bytes = 512 << 10;
-inline constexpr std::size_t event_overhead_bytes = 512;
 
 }  // namespace highwater::connect::postgres_source

@@ -6,8 +6,8 @@
 #include <tuple>
 
 #include "foundation/base/try.h"
+#include "services/connectors/capture/signal_topic.h"
 #include "services/connectors/postgres_source/change_stream.h"
-#include "services/connectors/postgres_source/signal_topic.h"
 #include "services/connectors/postgres_source/snapshot.h"
 
 namespace highwater::connect::postgres_source {
@@ -28,7 +28,7 @@ class ChangeSource final : public SourceTask {
     auto stored = Position::from_json(offset);
     if (!options_.streams()) return stored ? TaskResult<>() : begin_snapshot("");
     if (!options_.signal_topic.empty()) {
-      HW_ASSIGN(signal_topic_, SignalTopic::open(offset, options_, context_));
+      HW_ASSIGN(signal_topic_, capture::SignalTopic::open(offset, options_, context_));
     }
     HW_ASSIGN(postgres::Connection connection, open_database(options_, context_));
     HW_ASSIGN(const postgres::Rows level, connection.query("SHOW wal_level"));
@@ -149,8 +149,8 @@ class ChangeSource final : public SourceTask {
 
   TaskResult<> read_signals() {
     if (!signal_topic_) return {};
-    HW_ASSIGN(const std::vector<Signal> signals, signal_topic_->read());
-    for (const Signal& signal : signals) HW_TRY(incremental_.on_signal(signal));
+    HW_ASSIGN(const std::vector<capture::Signal> signals, signal_topic_->read());
+    for (const capture::Signal& signal : signals) HW_TRY(incremental_.on_signal(signal));
     return {};
   }
 
@@ -163,7 +163,7 @@ class ChangeSource final : public SourceTask {
       if (auto done = heartbeat_connection_->execute(options_.heartbeat_query); !done)
         return std::unexpected(TaskError{done.error().kind, "heartbeat.action.query failed: " + done.error().text});
     }
-    records.push_back(heartbeat_record(options_, wall_clock_us() / 1000));
+    records.push_back(capture::heartbeat_record(options_, capture::wall_clock_us() / 1000));
     heartbeat_due_ = Clock::now() + options_.heartbeat_interval;
     return {};
   }
@@ -181,7 +181,7 @@ class ChangeSource final : public SourceTask {
   Position position_;    // where the next stream starts
   Position slot_start_;  // where it would after a new snapshot
   IncrementalSnapshot incremental_;
-  std::optional<SignalTopic> signal_topic_;
+  std::optional<capture::SignalTopic> signal_topic_;
   std::optional<Snapshot> snapshot_;  // at most one of these two exists
   std::optional<ChangeStream> stream_;
   Clock::time_point polled_at_;

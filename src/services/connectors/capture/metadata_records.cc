@@ -1,8 +1,8 @@
-#include "services/connectors/postgres_source/metadata_records.h"
+#include "services/connectors/capture/metadata_records.h"
 
-#include <fmt/core.h>
+#include "services/connectors/capture/envelope.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 namespace {
 
 Schema common_schema(const char* name, std::vector<serde::Field> fields) {
@@ -23,11 +23,6 @@ Schema bound_schema() {
                                                     {"ts_ms", Type::int64}});
 }
 
-// As in Debezium, only the part before the colon is the same throughout a transaction.
-Value transaction_id(const Origin& origin, Lsn lsn) {
-  return Value::string(fmt::format("{}:{}", origin.transaction, lsn));
-}
-
 }  // namespace
 
 Record heartbeat_record(const Options& options, std::int64_t now_ms) {
@@ -42,36 +37,34 @@ TransactionRecords::TransactionRecords(std::string topic)
       key_schema_(common_schema("TransactionMetadataKey", {{"id", Type::string}})),
       value_schema_(bound_schema()) {}
 
-void TransactionRecords::add(const std::string& table, const Origin& origin, std::vector<Record>& records,
-                             std::size_t first) {
+void TransactionRecords::add(const std::string& table, std::string_view id, std::int64_t time_us,
+                             std::vector<Record>& records, std::size_t first) {
   if (first == records.size()) return;
-  if (events_ == 0)
-    records.insert(records.begin() + static_cast<std::ptrdiff_t>(first++), bound("BEGIN", origin, origin.lsn));
+  if (events_ == 0) records.insert(records.begin() + static_cast<std::ptrdiff_t>(first++), bound("BEGIN", id, time_us));
   for (Record& record : std::span(records).subspan(first)) {
     if (record.value.value.is_null()) continue;
-    record.value.value.mutable_items()[transaction_field] = Value::structure(
-        {transaction_id(origin, origin.lsn), Value::int64(++events_), Value::int64(++by_table_[table])});
+    record.value.value.mutable_items()[envelope_field::transaction] =
+        Value::structure({Value::string(id), Value::int64(++events_), Value::int64(++by_table_[table])});
   }
 }
 
-void TransactionRecords::end(const Origin& origin, Lsn lsn, std::vector<Record>& records) {
-  if (events_ > 0) records.push_back(bound("END", origin, lsn));
+void TransactionRecords::end(std::string_view id, std::int64_t time_us, std::vector<Record>& records) {
+  if (events_ > 0) records.push_back(bound("END", id, time_us));
   events_ = 0;
   by_table_.clear();
 }
 
-Record TransactionRecords::bound(const char* status, const Origin& origin, Lsn lsn) const {
+Record TransactionRecords::bound(const char* status, std::string_view id, std::int64_t time_us) const {
   std::vector<Value> counts;
   for (const auto& [table, count] : by_table_)
     counts.push_back(Value::structure({Value::string(table), Value::int64(count)}));
-  const Value id = transaction_id(origin, lsn);
   const bool is_end = events_ > 0;
   return {
       .topic = topic_,
-      .key = {key_schema_, Value::structure({id})},
-      .value = {value_schema_, Value::structure({Value::string(status), id, is_end ? Value::int64(events_) : Value(),
-                                                 is_end ? Value::array(std::move(counts)) : Value(),
-                                                 Value::int64(origin.time_us / 1000)})}};
+      .key = {key_schema_, Value::structure({Value::string(id)})},
+      .value = {value_schema_,
+                Value::structure({Value::string(status), Value::string(id), is_end ? Value::int64(events_) : Value(),
+                                  is_end ? Value::array(std::move(counts)) : Value(), Value::int64(time_us / 1000)})}};
 }
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

@@ -1,15 +1,17 @@
-// Debezium's signals, and the queue of incremental snapshots that they control. Pure.
+// Debezium's signals, and the queue of incremental snapshots that they control.
 #pragma once
 
 #include <cstddef>
 #include <deque>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "foundation/base/log.h"
 #include "foundation/json/json.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 
 struct Signal {
   std::string id;  // for the log
@@ -17,15 +19,18 @@ struct Signal {
   Json data;
 };
 
+// From a row of the signal table.
+Signal signal_of_row(std::string_view id, std::string_view type, std::string_view data);
+
 struct SnapshotRequest {
-  std::string table;          // SCHEMA.TABLE
+  std::string table;          // SCHEMA.TABLE or DATABASE.TABLE
   std::string condition;      // in SQL; empty for all rows
   std::string surrogate_key;  // the column that orders the rows instead of the table's key
 
   bool operator==(const SnapshotRequest&) const = default;
 };
 
-// How far the first request is delivered. The values are PostgreSQL's text for each of the columns.
+// How far the first request is delivered. The values are the database's text for each of the columns.
 struct SnapshotProgress {
   std::vector<std::string> columns;
   std::vector<std::string> last;  // empty before the first chunk
@@ -43,11 +48,15 @@ struct SnapshotQueue {
   // For execute-snapshot, stop-snapshot, pause-snapshot and resume-snapshot. `tables` are the captured ones. An error
   // changes nothing.
   Result<void> apply(const Signal& signal, std::span<const std::string> tables);
+  // The same for any signal, with the outcome in the log: a wrong one would come again after a failure. False for those
+  // that are not about the queue.
+  bool receive(const Signal& signal, std::span<const std::string> tables, const Logger& log);
   void finish_first();
+  bool has_work() const { return !requests.empty() && !is_paused; }
 
   std::deque<SnapshotRequest> requests;
   SnapshotProgress progress;
   bool is_paused = false;
 };
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

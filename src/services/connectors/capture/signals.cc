@@ -1,12 +1,15 @@
-#include "services/connectors/postgres_source/signals.h"
+#include "services/connectors/capture/signals.h"
+
+#include <fmt/core.h>
 
 #include <algorithm>
 
 #include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
 #include "http/message.h"
-#include "services/connectors/postgres_source/options.h"
+#include "services/connectors/capture/options.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 namespace {
 
 using Requests = std::deque<SnapshotRequest>;
@@ -62,6 +65,12 @@ Result<Requests> read_requests(const Json& data, std::span<const std::string> ta
 
 }  // namespace
 
+Signal signal_of_row(std::string_view id, std::string_view type, std::string_view data) {
+  const auto parsed = Json::parse(data.empty() ? "{}" : data);
+  // Without its data, a stop-snapshot would stop every table.
+  return {std::string(id), std::string(type) + (parsed ? "" : " with malformed JSON"), parsed.value_or(Json())};
+}
+
 SnapshotQueue SnapshotQueue::from_offset(const Json& offset) {
   const auto stored = Json::parse(offset["snapshot_queue"].text());
   if (!stored) return {.requests = debezium_requests(offset["incremental_snapshot_collections"].text())};
@@ -116,9 +125,24 @@ Result<void> SnapshotQueue::apply(const Signal& signal, std::span<const std::str
   return {};
 }
 
+bool SnapshotQueue::receive(const Signal& signal, std::span<const std::string> tables, const Logger& log) {
+  if (signal.type.starts_with("snapshot-window-")) return false;  // Debezium's own marks
+  const std::string name = printable(fmt::format("{:.200} of type {:.200}", signal.id, signal.type));
+  if (signal.type == "log") {
+    log.info("Signal {}: {}", name, printable(signal.data["message"].text().substr(0, 2000)));
+    return false;
+  }
+  if (const auto applied = apply(signal, tables); applied) {
+    log.info("Received the signal {}; {} tables are waiting for a snapshot", name, requests.size());
+  } else {
+    log.error("Ignoring the signal {}: {}", name, applied.error().text);
+  }
+  return true;
+}
+
 void SnapshotQueue::finish_first() {
   requests.pop_front();
   progress = {};
 }
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

@@ -5,10 +5,10 @@
 #include <map>
 #include <vector>
 
-#include "services/connectors/postgres_source/options.h"
-#include "services/connectors/postgres_source/signals.h"
+#include "services/connectors/capture/options.h"
+#include "services/connectors/capture/signals.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 
 class SignalTopic {
  public:
@@ -33,4 +33,4 @@ class SignalTopic {
   bool knows_partitions_ = false;  // until then the topic may not exist, and partition 0 is assigned
 };
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

@@ -1,10 +1,10 @@
-#include "services/connectors/postgres_source/signal_topic.h"
+#include "services/connectors/capture/signal_topic.h"
 
 #include <fmt/core.h>
 
 #include "foundation/base/try.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 namespace {
 
 std::unexpected<TaskError> signal_error(const kafka::Error& error) {
@@ -66,4 +66,4 @@ void SignalTopic::add_to(Json& offset) const {
   offset.add("signal_positions", stored.dump());
 }
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

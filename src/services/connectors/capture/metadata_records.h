@@ -5,11 +5,12 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "services/connectors/postgres_source/table.h"
+#include "services/connectors/capture/options.h"
 
-namespace highwater::connect::postgres_source {
+namespace highwater::connect::capture {
 
 Record heartbeat_record(const Options& options, std::int64_t now_ms);
 
@@ -19,12 +20,12 @@ class TransactionRecords {
   explicit TransactionRecords(std::string topic);
 
   // Numbers the events of one change, which start at `first`. BEGIN goes before the first of a transaction.
-  void add(const std::string& table, const Origin& origin, std::vector<Record>& records, std::size_t first);
-  // `lsn` is the end of the commit.
-  void end(const Origin& origin, Lsn lsn, std::vector<Record>& records);
+  void add(const std::string& table, std::string_view id, std::int64_t time_us, std::vector<Record>& records,
+           std::size_t first);
+  void end(std::string_view id, std::int64_t time_us, std::vector<Record>& records);
 
  private:
-  Record bound(const char* status, const Origin& origin, Lsn lsn) const;
+  Record bound(const char* status, std::string_view id, std::int64_t time_us) const;
 
   std::string topic_;
   Schema key_schema_;
@@ -33,4 +34,4 @@ class TransactionRecords {
   std::map<std::string, std::int64_t> by_table_;  // they add up to events_
 };
 
-}  // namespace highwater::connect::postgres_source
+}  // namespace highwater::connect::capture

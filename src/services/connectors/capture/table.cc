@@ -1,0 +1,167 @@
+#include "services/connectors/capture/table.h"
+
+#include <fmt/core.h>
+
+#include <cctype>
+#include <map>
+#include <set>
+
+#include "foundation/base/utf8.h"
+
+namespace highwater::connect::capture {
+namespace {
+
+// Debezium's *.name.adjustment.mode. Dots separate the parts of a schema's name.
+std::string adjusted_name(std::string_view name, std::string_view mode, bool keeps_dots) {
+  if (mode == "none") return std::string(name);
+  const bool escapes = mode == "avro_unicode";
+  std::string adjusted;
+  for (bool is_first = true; !name.empty(); is_first = adjusted.ends_with('.')) {
+    const CodePoint point = first_code_point(name).value_or(CodePoint{0xfffd, 1});
+    const bool is_digit = point.value >= '0' && point.value <= '9';
+    const bool is_letter = point.value < 0x80 && std::isalpha(name.front()) != 0;
+    if (is_letter || (is_digit && !is_first) || (keeps_dots && point.value == '.')) {
+      adjusted += name.front();
+    } else {
+      adjusted += escapes ? fmt::format("_u{:04x}", point.value) : is_digit ? std::string{'_', name.front()} : "_";
+    }
+    name.remove_prefix(point.bytes);
+  }
+  return adjusted;
+}
+
+}  // namespace
+
+std::string schema_name(std::string_view name, const Options& options) {
+  return adjusted_name(name, options.schema_name_mode, true);
+}
+
+Table::Table(std::string name, Schema source_schema, const Options& options)
+    : options_(&options),
+      name_(std::move(name)),
+      topic_(topic_name(options.prefix + "." + name_)),
+      source_schema_(std::move(source_schema)) {}
+
+Result<Table> Table::create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
+                            const Options& options, const Logger& log) {
+  Table made(std::move(name), std::move(source_schema), options);
+  std::map<int, Column> keys;
+  std::set<std::string> field_names;
+  for (std::size_t cell = 0; cell < columns.size(); ++cell) {
+    const ColumnInfo& info = columns[cell];
+    const bool is_included = options.columns.admits(made.name_ + "." + info.name);
+    if (!is_included && !info.key_position) continue;
+    if (!info.schema) {
+      if (info.key_position)
+        return failure(fmt::format("the key's column {}.{} is of the unknown type {}; see include.unknown.datatypes",
+                                   made.name_, info.name, info.type_name));
+      log.warn("Leaving out the column {}.{} of type {}; see include.unknown.datatypes", made.name_, info.name,
+               info.type_name);
+      continue;
+    }
+    Column column{info.name, cell, {adjusted_name(info.name, options.field_name_mode, false), *info.schema}};
+    if (!field_names.insert(column.field.name).second)
+      return failure(fmt::format("two columns of {} become the field {}; set field.name.adjustment.mode=avro_unicode",
+                                 made.name_, column.field.name));
+    if (info.key_position) keys.emplace(*info.key_position, column);
+    made.shorten(column, info, log);
+    if (is_included) made.value_columns_.push_back(std::move(column));
+  }
+  for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));
+  made.make_schemas();
+  return made;
+}
+
+// As in Debezium, a key keeps the column's value.
+void Table::shorten(Column& column, const ColumnInfo& info, const Logger& log) const {
+  const std::string name = full_name() + "." + column.name;
+  const auto applies = [&](const LengthRule& rule) { return rule.columns.matches(name); };
+  Schema& field = column.field.schema;
+  if (const auto mask = std::ranges::find_if(options_->masks, applies); mask != options_->masks.end()) {
+    column.mask = Value::string(std::string(mask->length, '*'));
+    if (!info.is_plain || field.type() != Type::string) field = Schema(Type::string).with_optional(field.is_optional());
+    field = field.with_parameter("masked", "true");
+  } else if (const auto cut = std::ranges::find_if(options_->truncations, applies);
+             cut != options_->truncations.end()) {
+    if (!info.is_plain)
+      return log.warn("The column {} is not truncated, because it is of type {}", name, info.type_name);
+    column.max_length = cut->length;
+    field = field.with_parameter("truncateLength", std::to_string(cut->length));
+  }
+}
+
+void Table::make_schemas() {
+  required_cells_.clear();
+  const std::string base = schema_name(topic_, *options_);
+  const auto structure = [&](const std::vector<Column>& columns, const char* suffix) {
+    std::vector<serde::Field> fields;
+    for (const Column& column : columns) {
+      fields.push_back(column.field);
+      if (!column.field.schema.is_optional() && column.mask.is_null()) required_cells_.push_back(column.cell);
+    }
+    return Schema::structure(std::move(fields)).with_name(base + suffix);
+  };
+  if (!key_columns_.empty()) key_schema_ = structure(key_columns_, ".Key");
+  envelope_schema_ = envelope_schema(base, structure(value_columns_, ".Value").optional(), source_schema_);
+}
+
+bool Table::uses(std::size_t cell) const {
+  const auto reads = [&](const Column& column) { return column.cell == cell && column.mask.is_null(); };
+  return std::ranges::any_of(key_columns_, reads) || std::ranges::any_of(value_columns_, reads);
+}
+
+void Table::make_optional(std::size_t cell) {
+  for (std::vector<Column>* columns : {&key_columns_, &value_columns_})
+    for (Column& column : *columns)
+      if (column.cell == cell && column.mask.is_null())
+        column.field.schema = column.field.schema.optional().with_default({});
+  make_schemas();
+}
+
+void Table::truncate(Value& value, std::size_t length) {
+  if (value.is_null()) return;
+  const std::string_view text = value.as_string();
+  if (text.size() <= length) return;
+  if (value.type() == Type::bytes) {
+    value = Value::bytes(text.substr(0, length));
+    return;
+  }
+  std::size_t end = 0;
+  for (; length > 0 && end < text.size(); --length)
+    end += first_code_point(text.substr(end)).value_or(CodePoint{0, 1}).bytes;
+  value = Value::string(text.substr(0, end));
+}
+
+void Table::append_record(std::vector<Record>& records, Value key, Value value, std::vector<Header> headers) const {
+  const bool is_tombstone = value.is_null();
+  if (is_tombstone && !options_->writes_tombstones) return;
+  records.push_back({.topic = topic_,
+                     .key = {key.is_null() ? Schema() : key_schema_, std::move(key)},
+                     .value = {is_tombstone ? Schema() : envelope_schema_, std::move(value)},
+                     .headers = std::move(headers)});
+}
+
+void Table::append_events(Change change, Value source, std::int64_t now_us, std::vector<Record>& records) const {
+  auto& [operation, before, after, is_before_partial] = change;
+  if (operation == 'u' && !before.key.is_null() && before.key != after.key) {
+    const std::vector<Header> moved{{"__debezium.newkey", {key_schema_, after.key}}};
+    append_record(records, before.key, envelope('d', std::move(before.value), {}, source, now_us), moved);
+    append_record(records, before.key, {}, moved);
+    append_record(records, after.key, envelope('c', {}, std::move(after.value), std::move(source), now_us),
+                  {{"__debezium.oldkey", {key_schema_, before.key}}});
+    return;
+  }
+  if (operation == 'u' && is_before_partial) before.value = {};
+  if (operation == 'u' && options_->skips_unchanged_rows && before.value == after.value) return;
+  append_record(records, operation == 'd' ? before.key : std::move(after.key),
+                envelope(operation, std::move(before.value), std::move(after.value), std::move(source), now_us));
+  if (operation == 'd') append_record(records, std::move(before.key), {});
+}
+
+TaskResult<> reject_row(const Options& options, SourceContext& context, const std::string& reason) {
+  if (!options.skips_bad_changes) return context.reject(reason);
+  context.log().warn("Skipping {}", reason);
+  return {};
+}
+
+}  // namespace highwater::connect::capture
