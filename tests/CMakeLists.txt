@@ -98,3 +98,6 @@ target_link_libraries(registry_client PRIVATE serde_registry)
 
 add_executable(transform_driver EXCLUDE_FROM_ALL interop/connect/transform_driver.cc)
 target_link_libraries(transform_driver PRIVATE services_connect_transforms services_connect_converters)
+add_executable(mysql_catalog blackbox/mysql_catalog.cc)
+target_link_libraries(mysql_catalog PRIVATE services_connectors_mysql_schema)
+add_dependencies(blackbox_programs mysql_catalog)

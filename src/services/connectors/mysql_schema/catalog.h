@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "foundation/base/result.h"
@@ -40,6 +41,7 @@ struct Session {
   std::uint64_t sql_mode = 0;
   bool explicit_defaults_for_timestamp = true;
   std::string server_charset = {};  // the session's character_set_server; empty: Server::charset
+  bool failed = false;              // the query event has an error code
 };
 
 struct TableChange {
@@ -54,7 +56,8 @@ struct TableChange {
 struct Effect {
   enum class Kind : std::uint8_t {
     irrelevant,  // GRANT, triggers, routines, views, temporary tables, ANALYZE and so on
-    schema,      // `changes`, which is empty for CREATE DATABASE or when IF [NOT] EXISTS applied
+    // `changes`, which is empty for CREATE DATABASE or when IF [NOT] EXISTS applied. `tables` has all that it names.
+    schema,
     truncate,    // of `tables`
     // INSERT, UPDATE, DELETE, REPLACE, LOAD, CREATE TABLE ... SELECT or a call of a stored function, logged as a
     // statement. `tables` has those that it may write, or is empty if the text does not tell. Triggers and views can
@@ -99,7 +102,7 @@ class Catalog {
   // statement that may change tables and whose table names cannot be read; the catalog is then unchanged.
   //
   // CREATE TABLE replaces a known table, because the server would not have logged it otherwise. When MariaDB's CREATE
-  // OR REPLACE fails after it has dropped the table, the server logs a DROP TABLE.
+  // OR REPLACE fails after it has dropped the table, the server logs a DROP TABLE, or the statement with its error code.
   Result<Effect> apply(std::string_view statement, const Session& session);
 
   // Null if the table does not exist or is unknown. A changed table is a new object.

@@ -119,6 +119,7 @@ struct Index {
   Kind kind = Kind::other;
   std::vector<Part> parts = {};
   bool using_hash = false;
+  bool for_foreign_key = false;  // the server added it, and drops it when another index can serve
 
   bool operator==(const Index&) const = default;
 };
@@ -128,7 +129,8 @@ struct Table {
   // The first columns of a row event, in its order. They include invisible columns, MySQL's generated primary key and
   // the implicit row_start and row_end of a system-versioned table.
   std::vector<Column> columns = {};
-  // The names of the columns that identify a row: the primary key or, as in Debezium, a unique key. May be empty.
+  // The names of the columns that identify a row: the primary key or, as in Debezium, a unique key whose columns
+  // are NOT NULL. May be empty.
   std::vector<std::string> key = {};
   std::vector<Index> indexes = {};
   std::string charset = {};  // the default for new columns
@@ -141,6 +143,8 @@ struct Table {
   std::string row_end = {};
   bool implicit_period = false;  // the server added those columns
   bool is_sequence = false;      // MariaDB logs a sequence as a table of one row
+  // The start and end columns of MariaDB's application-time period, or empty.
+  std::vector<std::string> period = {};
 
   // The position in `columns`. Column names ignore case.
   std::optional<std::size_t> find(std::string_view column) const;

@@ -1,0 +1,338 @@
+#include "services/connectors/mysql_schema/catalog.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "services/connectors/mysql_schema/names.h"
+#include "services/connectors/mysql_schema/other_statements.h"
+#include "services/connectors/mysql_schema/table_edit.h"
+#include "services/connectors/mysql_schema/table_parser.h"
+#include "services/connectors/mysql_schema/tokens.h"
+
+namespace highwater::connect::mysql_schema {
+namespace {
+
+constexpr std::string_view sequence_definition =
+    "(next_not_cached_value BIGINT(21) NOT NULL, minimum_value BIGINT(21) NOT NULL, maximum_value BIGINT(21) NOT NULL,"
+    " start_value BIGINT(21) NOT NULL, increment BIGINT(21) NOT NULL, cache_size BIGINT(21) UNSIGNED NOT NULL,"
+    " cycle_option TINYINT(1) UNSIGNED NOT NULL, cycle_count BIGINT(21) NOT NULL) SEQUENCE=1";
+
+std::string lookup_name(const Server& server, const std::string& name) {
+  return server.lower_case_table_names == 0 ? name : lower_case(name);
+}
+
+TableId lookup_id(const Server& server, const TableId& id) {
+  return {lookup_name(server, id.database), lookup_name(server, id.table)};
+}
+
+std::string not_in_history(const TableId& id) { return "the schema history has no definition of " + id.to_string(); }
+
+}  // namespace
+
+// Applies one statement. Each method reads all names before it changes the catalog. An error in a table's clauses
+// makes that table unknown; an error that stays in `tokens_` fails the statement.
+class Interpreter {
+ public:
+  Interpreter(Catalog& catalog, std::string_view statement, const Session& session)
+      : catalog_(catalog), server_(catalog.server_), session_(session), tokens_(statement, server_, session) {}
+
+  Result<Effect> run() {
+    effect_.database = session_.database;
+    // The event's sql_mode is already the one that the prefix sets.
+    while (tokens_.accept("SET STATEMENT")) {
+      while (!tokens_.at_end() && !tokens_.accept("FOR")) tokens_.skip();
+    }
+    if (tokens_.accept("CREATE")) {
+      create();
+    } else if (tokens_.accept("ALTER")) {
+      alter();
+    } else if (tokens_.accept("DROP")) {
+      drop();
+    } else if (tokens_.accept("RENAME")) {
+      if (tokens_.accept("TABLE|TABLES")) rename_tables();
+    } else if (tokens_.accept("TRUNCATE")) {
+      tokens_.accept("TABLE");
+      read_table();
+      effect_.kind = Effect::Kind::truncate;
+    } else {
+      classify_statement(tokens_, effect_);
+    }
+    if (!readable()) return failure(tokens_.error());
+    return std::move(effect_);
+  }
+
+ private:
+  using Entry = Catalog::Entry;
+
+  bool readable() const { return tokens_.error().empty(); }
+
+  TableId read_table() {
+    TableId id = tokens_.table_id();
+    if (effect_.tables.empty()) effect_.database = id.database;
+    effect_.kind = Effect::Kind::schema;
+    effect_.tables.push_back(id);
+    return id;
+  }
+
+  const Entry* entry(const TableId& id) const {
+    const auto found = catalog_.entries_.find(lookup_id(server_, id));
+    return found == catalog_.entries_.end() ? nullptr : &found->second;
+  }
+
+  const std::string& server_charset() const {
+    return session_.server_charset.empty() ? server_.charset : session_.server_charset;
+  }
+
+  const std::string& database_charset(const std::string& database) const {
+    const auto found = catalog_.database_charsets_.find(lookup_name(server_, database));
+    return found == catalog_.database_charsets_.end() ? server_charset() : found->second;
+  }
+
+  void store(TableChange::Kind kind, Table table, std::optional<TableId> previous_id = {}) {
+    auto stored = std::make_shared<const Table>(std::move(table));
+    catalog_.entries_[lookup_id(server_, stored->id)] = {stored->id, stored};
+    effect_.changes.push_back({kind, stored->id, std::move(previous_id), stored});
+  }
+
+  void lose(const TableId& id, std::string cause) {
+    catalog_.entries_[lookup_id(server_, id)] = {id, nullptr, cause};
+    effect_.unknown.push_back({id, std::move(cause)});
+  }
+
+  void forget(const TableId& id) { catalog_.entries_.erase(lookup_id(server_, id)); }
+
+  void remove(const TableId& id) {
+    if (const Entry* known = entry(id)) effect_.changes.push_back({TableChange::Kind::drop, known->id});
+    forget(id);
+  }
+
+  void create() {
+    const bool replace = tokens_.accept("OR REPLACE");
+    if (tokens_.accept("DATABASE|SCHEMA")) return create_database(replace);
+    if (tokens_.at("TABLE|SEQUENCE")) return create_table(replace);
+    tokens_.accept("ONLINE|OFFLINE");
+    const bool unique = tokens_.accept("UNIQUE");
+    tokens_.accept("FULLTEXT|SPATIAL|VECTOR");
+    if (tokens_.accept("INDEX")) create_index(unique ? Index::Kind::unique : Index::Kind::other, replace);
+  }
+
+  void alter() {
+    if (tokens_.accept("DATABASE|SCHEMA")) return alter_database();
+    tokens_.accept("ONLINE|OFFLINE");
+    const bool ignore = tokens_.accept("IGNORE");
+    tokens_.accept("ONLINE");
+    if (!tokens_.accept("TABLE")) return;
+    const bool conditional = tokens_.accept("IF EXISTS");
+    const TableId id = read_table();
+    if (!readable() || (conditional && !entry(id))) return;
+    Tokens clauses = tokens_;
+    TableEdit edit = read_alter_table(clauses);
+    const auto is_unique = [](const TableEdit::NewIndex& one) { return one.index.kind != Index::Kind::other; };
+    if (ignore && std::ranges::any_of(edit.indexes, is_unique)) edit.unlogged_by = "ALTER IGNORE TABLE";
+    alter_table(id, std::move(edit), clauses.error());
+  }
+
+  void drop() {
+    if (tokens_.accept("DATABASE|SCHEMA")) {
+      tokens_.accept("IF EXISTS");
+      const std::string name = read_database();
+      if (readable()) drop_database(name);
+    } else if (tokens_.accept("TABLE|TABLES|SEQUENCE")) {
+      tokens_.accept("IF EXISTS");
+      do {
+        read_table();
+      } while (tokens_.accept(","));
+      if (!readable()) return;
+      for (const TableId& id : effect_.tables) remove(id);
+    } else if (tokens_.accept("INDEX")) {
+      TableEdit edit;
+      const bool conditional = tokens_.accept("IF EXISTS");
+      edit.dropped_indexes.push_back({tokens_.name(), conditional});
+      tokens_.expect("ON");
+      const TableId id = read_table();
+      if (readable()) alter_table(id, std::move(edit), "");
+    }
+  }
+
+  std::string read_database() {
+    effect_.kind = Effect::Kind::schema;
+    effect_.database = tokens_.database_name();
+    return effect_.database;
+  }
+
+  std::string read_database_charset() {
+    std::string charset;
+    while (!tokens_.at_end()) {
+      if (!accept_charset(tokens_, charset)) tokens_.skip();
+    }
+    return charset == "default" ? server_charset() : charset;
+  }
+
+  void create_database(bool replace) {
+    const bool conditional = tokens_.accept("IF NOT EXISTS");
+    const std::string name = read_database();
+    const std::string charset = read_database_charset();
+    if (!readable() || (conditional && catalog_.database_charsets_.contains(lookup_name(server_, name)))) return;
+    if (replace) drop_database(name);
+    catalog_.database_charsets_[lookup_name(server_, name)] = charset.empty() ? server_charset() : charset;
+  }
+
+  void alter_database() {
+    effect_.kind = Effect::Kind::schema;
+    const bool unnamed = tokens_.at("DEFAULT|CHARACTER|CHAR|CHARSET|COLLATE|READ|ENCRYPTION|COMMENT");
+    const std::string name = unnamed ? session_.database : read_database();
+    const std::string charset = read_database_charset();
+    if (readable() && !charset.empty()) catalog_.database_charsets_[lookup_name(server_, name)] = charset;
+  }
+
+  void drop_database(const std::string& name) {
+    const std::string database = lookup_name(server_, name);
+    catalog_.database_charsets_.erase(database);
+    auto next = catalog_.entries_.lower_bound({database, ""});
+    while (next != catalog_.entries_.end() && next->first.database == database) {
+      effect_.changes.push_back({TableChange::Kind::drop, next->second.id});
+      next = catalog_.entries_.erase(next);
+    }
+  }
+
+  void create_table(bool replace) {
+    const bool sequence = same_name(tokens_.next().text, "SEQUENCE");
+    const bool conditional = tokens_.accept("IF NOT EXISTS");
+    const TableId id = read_table();
+    if (!readable() || (conditional && entry(id))) return;
+    if (replace) remove(id);
+    if (session_.failed) return;
+    Tokens clauses = sequence ? Tokens(sequence_definition, server_, session_) : tokens_;
+    if (clauses.accept("LIKE") || clauses.accept("( LIKE")) return copy_table(clauses.table_id(), id);
+    TableEdit edit = read_create_table(clauses);
+    if (!clauses.error().empty()) return lose(id, clauses.error());
+    if (edit.has_query) {
+      effect_.kind = Effect::Kind::dml;
+      return lose(id, "CREATE TABLE ... SELECT was logged as a statement, which does not give the columns");
+    }
+    const std::string& charset = database_charset(id.database);
+    Result<Table> table = apply_edit({.id = id, .charset = charset}, std::move(edit), charset, server_, session_);
+    if (!table) return lose(id, table.error().text);
+    store(TableChange::Kind::create, std::move(*table));
+  }
+
+  void copy_table(const TableId& from, const TableId& to) {
+    const Entry* original = entry(from);
+    if (!original || !original->table) return lose(to, original ? original->cause : not_in_history(from));
+    Table copy = *original->table;
+    copy.id = to;
+    for (Index& index : copy.indexes) index.for_foreign_key = false;
+    store(TableChange::Kind::create, std::move(copy));
+  }
+
+  void create_index(Index::Kind kind, bool replace) {
+    TableEdit edit;
+    TableEdit::NewIndex& added = edit.indexes.emplace_back();
+    added.conditional = tokens_.accept("IF NOT EXISTS");
+    added.index = {.name = tokens_.name(), .kind = kind};
+    if (replace) edit.dropped_indexes.push_back({added.index.name, true});
+    if (tokens_.accept("USING|TYPE")) added.index.using_hash = same_name(tokens_.next().text, "HASH");
+    tokens_.expect("ON");
+    const TableId id = read_table();
+    if (!readable()) return;
+    Tokens clauses = tokens_;
+    skip_lock_wait(clauses);
+    read_index_parts(clauses, added);
+    alter_table(id, std::move(edit), clauses.error());
+  }
+
+  Result<Table> edited(const TableId& id, TableEdit edit, const std::string& syntax_error) const {
+    if (!syntax_error.empty()) return failure(syntax_error);
+    if (session_.failed) return failure("the server logged ALTER TABLE with an error, so its effect is not known");
+    const Entry* old = entry(id);
+    if (!old || !old->table) return failure(old ? old->cause : not_in_history(id));
+    return apply_edit(*old->table, std::move(edit), database_charset(id.database), server_, session_);
+  }
+
+  void alter_table(const TableId& id, TableEdit edit, const std::string& syntax_error) {
+    const std::optional<TableId> new_id = edit.new_id == id ? std::nullopt : edit.new_id;
+    if (new_id) effect_.tables.push_back(*new_id);
+    effect_.unlogged_by = edit.unlogged_by;
+    if (!edit.unlogged_by.empty()) effect_.unlogged_rows.push_back(id);
+    for (const auto& other : {edit.exchanged_table, edit.table_from_partition, edit.table_to_partition}) {
+      if (!other) continue;
+      effect_.tables.push_back(*other);
+      effect_.unlogged_rows.push_back(*other);
+    }
+    if (edit.table_from_partition) copy_table(id, *edit.table_from_partition);
+    if (edit.table_to_partition) remove(*edit.table_to_partition);
+
+    Result<Table> table = edited(id, std::move(edit), syntax_error);
+    if (!table) lose(id, table.error().text);
+    if (new_id) forget(id);
+    if (table) {
+      store(TableChange::Kind::alter, std::move(*table), new_id ? std::optional(id) : std::nullopt);
+    } else if (new_id) {
+      lose(*new_id, table.error().text);
+    }
+  }
+
+  void rename_tables() {
+    const bool conditional = tokens_.accept("IF EXISTS");
+    do {
+      read_table();
+      skip_lock_wait(tokens_);
+      tokens_.expect("TO");
+      read_table();
+    } while (tokens_.accept(","));
+    if (!readable()) return;
+    for (std::size_t i = 0; i < effect_.tables.size(); i += 2) {
+      if (!conditional || entry(effect_.tables[i])) rename_table(effect_.tables[i], effect_.tables[i + 1]);
+    }
+  }
+
+  void rename_table(const TableId& from, const TableId& to) {
+    // It may be a view, which has no row events. If it is a table, its first row event finds no definition.
+    if (!entry(from)) return forget(to);
+    const Entry old = *entry(from);
+    forget(from);
+    if (!old.table) return lose(to, old.cause);
+    Table renamed = *old.table;
+    renamed.id = to;
+    store(TableChange::Kind::alter, std::move(renamed), old.id);
+  }
+
+  Catalog& catalog_;
+  const Server& server_;
+  const Session& session_;
+  Tokens tokens_;
+  Effect effect_;
+};
+
+Result<Effect> Catalog::apply(std::string_view statement, const Session& session) {
+  return Interpreter(*this, statement, session).run();
+}
+
+std::shared_ptr<const Table> Catalog::find(const TableId& id) const {
+  const auto found = entries_.find(lookup_id(server_, id));
+  return found == entries_.end() ? nullptr : found->second.table;
+}
+
+std::string_view Catalog::why_unknown(const TableId& id) const {
+  const auto found = entries_.find(lookup_id(server_, id));
+  return found == entries_.end() ? std::string_view() : found->second.cause;
+}
+
+std::vector<std::shared_ptr<const Table>> Catalog::tables() const {
+  std::vector<std::shared_ptr<const Table>> known;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.table) known.push_back(entry.table);
+  }
+  return known;
+}
+
+void Catalog::set_labels(const TableId& id, std::string_view column, std::vector<std::string> labels) {
+  const std::shared_ptr<const Table> old = find(id);
+  const std::optional<std::size_t> position = old ? old->find(column) : std::nullopt;
+  if (!position || old->columns[*position].labels.empty() || old->columns[*position].labels == labels) return;
+  Table changed = *old;
+  changed.columns[*position].labels = std::move(labels);
+  entries_[lookup_id(server_, id)].table = std::make_shared<const Table>(std::move(changed));
+}
+
+}  // namespace highwater::connect::mysql_schema

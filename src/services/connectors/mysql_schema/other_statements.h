@@ -1,0 +1,12 @@
+// Classifies the statements that define no table: transaction control, data changes and administration.
+#pragma once
+
+#include "services/connectors/mysql_schema/catalog.h"
+#include "services/connectors/mysql_schema/tokens.h"
+
+namespace highwater::connect::mysql_schema {
+
+// Sets the effect's kind, name and tables. A statement that is not known leaves an error in the cursor.
+void classify_statement(Tokens& tokens, Effect& effect);
+
+}  // namespace highwater::connect::mysql_schema
