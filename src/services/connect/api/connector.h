@@ -53,8 +53,13 @@ class SinkContext : public virtual TaskContext {
   virtual TaskResult<> discard(const Record& record, std::string_view reason) = 0;
   // Within open(): the partition continues there. If its topic was recreated, it continues at the start.
   virtual void seek(const kafka::Partition& partition, const kafka::Position& position) = 0;
+  // Within put(): later calls get the partition's records from there again. It has no effect if the task has not passed
+  // that position, or if the topic has another id.
+  virtual void read_again(const kafka::Partition& partition, const kafka::Position& position) = 0;
   // Within put(): the id of the topic that the partition's records come from. Empty while it is unknown.
   virtual std::string topic_id(const kafka::Partition& partition) const = 0;
+  // A restricted connector must not use credentials from the worker's environment.
+  virtual bool is_restricted() const = 0;
 
  protected:
   ~SinkContext() = default;
@@ -74,6 +79,8 @@ class SinkTask {
   virtual TaskResult<> flush(kafka::Offsets& /*offsets*/) { return {}; }
   // Kafka no longer has the records that are buffered for this partition: make them durable.
   virtual TaskResult<> drain(const kafka::Partition& /*partition*/) { return {}; }
+  // Precedes the last flush() before a stop, or before partitions are revoked.
+  virtual TaskResult<> prepare_close() { return {}; }
   // Discard what is buffered for these. A flush() precedes it, unless another task may own them already.
   virtual void close(const kafka::Partitions& /*removed*/) {}
 };

@@ -40,6 +40,16 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     progress_[partition] = {.topic_id = position.topic_id, .safe = position.offset, .next = position.offset};
   }
 
+  void read_again(const kafka::Partition& partition, const kafka::Position& position) override {
+    if (!assigned_.contains(partition)) return;
+    std::int64_t& offset = rereads_[partition].try_emplace(position.topic_id, position.offset).first->second;
+    offset = std::min(offset, position.offset);
+    unverified_.insert(partition);
+    lag_at_ms_ = 0;
+  }
+
+  bool is_restricted() const override { return config().is_restricted; }
+
   std::string topic_id(const kafka::Partition& partition) const override {
     const auto found = batch_.ends.find(partition);
     return found != batch_.ends.end() ? found->second.topic_id : consumer_->topic_id(partition);
@@ -86,7 +96,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
 
   TaskResult<> release() override {
     TaskResult<> result;
-    if (task_ && !is_broken()) result = commit();
+    if (task_ && !is_broken()) result = commit_before_close();
     if (task_ && !is_broken() && result) blocking([this] { task_->close(assigned_); });
     drop_task();
     return result;
@@ -115,6 +125,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     consumer_.reset();
     assigned_.clear();
     unverified_.clear();
+    rereads_.clear();
     progress_.clear();
     has_joined_ = is_consumer_broken_ = false;
   }
@@ -225,7 +236,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   }
 
   void on_revoked(const kafka::Partitions& removed) {
-    if (has_usable_task()) callback_result_ = commit();
+    if (has_usable_task()) callback_result_ = removed.empty() ? commit() : commit_before_close();
     if (has_usable_task()) callback_result_ = drain_deleted(removed);
     on_lost(removed);
   }
@@ -237,6 +248,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     for (const kafka::Partition& partition : removed) {
       assigned_.erase(partition);
       unverified_.erase(partition);
+      rereads_.erase(partition);
       progress_.erase(partition);
       is_in_batch = is_in_batch || batch_.ends.contains(partition);
     }
@@ -332,7 +344,21 @@ class SinkRunner final : public TaskRunner, public SinkContext {
       }
     }
     unverified_.erase(partition);
-    return true;
+    const std::int64_t again = reread_offset(partition, position.topic_id);
+    rereads_.erase(partition);
+    if (again >= position.offset) return true;
+    const auto known = progress_.find(partition);
+    const bool is_known = known != progress_.end() && known->second.topic_id == position.topic_id;
+    const std::int64_t safe = is_known ? std::min(known->second.safe, again) : again;
+    seek(partition, {position.topic_id, again});
+    progress_[partition].safe = safe;
+    return false;
+  }
+
+  // INT64_MAX unless the task waits for the effect of read_again().
+  std::int64_t reread_offset(const kafka::Partition& partition, const std::string& topic_id) const {
+    const auto found = rereads_.find(partition);
+    return found != rereads_.end() && found->second.contains(topic_id) ? found->second.at(topic_id) : INT64_MAX;
   }
 
   TaskResult<bool> verify_idle_partitions() {
@@ -375,7 +401,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   TaskResult<> commit_before_failure() {
     for (const kafka::Received& record : std::span(batch_.received->begin(), batch_.decoded))
       advance({std::string(record.topic), record.partition}, record.offset + 1);
-    static_cast<void>(commit());
+    static_cast<void>(commit_before_close());
     return batch_.failure;
   }
 
@@ -431,11 +457,18 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     }
   }
 
+  TaskResult<> commit_before_close() {
+    if (auto prepared = blocking([this] { return task_->prepare_close(); }); !prepared)
+      return prepared.error().is_retriable() ? retriable(prepared.error().text) : prepared;
+    return commit();
+  }
+
   TaskResult<> commit() {
     if (!batch_.is_pending()) follow_positions();
     commit_at_ms_ = never;
     kafka::Offsets offsets;
-    for (const auto& [partition, progress] : progress_) offsets[partition] = progress.next;
+    for (const auto& [partition, progress] : progress_)
+      offsets[partition] = std::min(progress.next, reread_offset(partition, progress.topic_id));
     if (auto flushed = blocking([&] { return task_->flush(offsets); }); !flushed)
       return flushed.error().is_retriable() ? retriable(flushed.error().text) : flushed;
     if (!batch_.is_pending()) {
@@ -521,6 +554,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
   std::map<kafka::Partition, Progress> progress_;  // of assigned_, from their first record or seek
   Batch batch_;                                    // pending only with a task
   bool is_reading_ = false;                        // otherwise all of assigned_ is paused
+  // Of assigned_, by topic id: the calls of read_again() that take effect once the position is known.
+  std::map<kafka::Partition, std::map<std::string, std::int64_t>> rereads_;
   bool has_joined_ = false;
   bool is_consumer_broken_ = false;
   bool is_replacement_ = false;  // the task was created after an error, and has not flushed yet
