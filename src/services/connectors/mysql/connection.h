@@ -58,7 +58,10 @@ inline constexpr std::uint16_t binary_collation = 63;
 // A column of a result.
 struct Field {
   std::string name;  // the alias, if there is one
-  std::string table;
+  // Empty for an expression.
+  std::string origin_database;
+  std::string origin_table;
+  std::string origin_name;
   std::uint8_t type = 0;        // enum_field_types of the protocol
   std::uint16_t collation = 0;  // binary_collation for bytes, numbers and times
   std::uint32_t length = 0;     // the longest text in bytes
@@ -68,6 +71,7 @@ struct Field {
   bool is_primary_key = false;
   bool is_enum = false;
   bool is_set = false;
+  bool is_auto_increment = false;
   std::string extended_type;  // MariaDB only: "json", "uuid", "inet6", "point" and the like
 };
 
@@ -183,6 +187,13 @@ class Connection {
  private:
   class Session;
   explicit Connection(std::unique_ptr<Session> session);
+
+  TaskResult<> send(std::string_view sql);
+  // No fields if the statement has no rows.
+  TaskResult<std::vector<Field>> open_result();
+  TaskResult<> read_rows(Rows& rows);
+  TaskResult<bool> next_result();
+  TaskResult<std::string_view> event_of(std::string_view message);
 
   std::unique_ptr<Session> session_;
 };

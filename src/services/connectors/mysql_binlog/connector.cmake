@@ -1,1 +1,2 @@
-highwater_room(services/connectors/mysql_binlog DEPS foundation/base LIBRARIES PkgConfig::ZSTD PkgConfig::ZLIB)
+highwater_room(services/connectors/mysql_binlog DEPS foundation/base foundation/crypto foundation/json
+  LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::ZSTD)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 
@@ -31,6 +32,8 @@ class Decoder {
   // Null when the fed event is used up. Only a compressed transaction yields more than one. After an error, only the
   // destructor may follow.
   Result<const Event*> next();
+  // The CRC-32 of the fed event, as stored or else computed now.
+  std::uint32_t checksum() const;
 
  private:
   class State;

@@ -1,6 +1,7 @@
 // The binlog events of MySQL and MariaDB, as Decoder returns them. Views and pointers are valid until its next call.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,6 +14,8 @@
 namespace highwater::connect::mysql_binlog {
 
 struct Header {
+  static constexpr std::size_t bytes = 19;
+
   std::uint32_t timestamp = 0;  // seconds since 1970, at the start of the statement
   std::uint8_t type = 0;
   std::uint32_t server_id = 0;  // of the server where the change was first made

@@ -21,8 +21,10 @@ struct GtidSource {
 };
 
 struct MysqlGtid {
+  static constexpr std::uint64_t max_number = (std::uint64_t{1} << 63U) - 2;
+
   GtidSource source;
-  std::uint64_t number = 0;  // from 1 to 2^63 - 2
+  std::uint64_t number = 0;  // from 1
   bool operator==(const MysqlGtid&) const = default;
 };
 
@@ -38,6 +40,7 @@ using Gtid = std::variant<MysqlGtid, MariadbGtid>;
 // "3e11fa47-71ca-11e1-9e33-c80aa9429562:23", with ":tag" before the number if there is one, or "0-1-23".
 std::string to_text(const Gtid& gtid);
 std::string uuid_text(const GtidSource& source);
+bool is_gtid_tag(std::string_view text);
 
 // MySQL's set of intervals, or MariaDB's position: the last GTID of each domain, which stands for all before it.
 class GtidSet {

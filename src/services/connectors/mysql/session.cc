@@ -1,0 +1,316 @@
+#include "services/connectors/mysql/session.h"
+
+#include <dlfcn.h>
+#include <errmsg.h>
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "foundation/base/system_files.h"
+#include "foundation/base/utf8.h"
+
+// With these, the header shows the type of the TLS state.
+#define HAVE_TLS
+using uchar = unsigned char;
+#include <ma_pvio.h>
+
+// Exported by the library, but missing from its installed headers.
+extern "C" int ma_pvio_register_callback(my_bool add, void (*callback)(int, MYSQL*, const unsigned char*, std::size_t));
+
+namespace highwater::connect::mysql {
+namespace {
+
+constexpr Milliseconds cancel_interval{100};
+constexpr Milliseconds longest_probe{10'000};
+
+bool may_pass(unsigned code, std::string_view message) {
+  constexpr unsigned temporary[] = {1021,
+                                    1037,
+                                    1038,
+                                    1041,
+                                    1114,
+                                    1135,
+                                    1206,  // out of disk, memory or threads
+                                    1040,
+                                    1129,
+                                    1203,
+                                    1226,
+                                    1637,  // too many connections, errors or transactions
+                                    1053,
+                                    1152,
+                                    1154,
+                                    1156,
+                                    1158,
+                                    1159,
+                                    1160,
+                                    1161,
+                                    1184,  // shutdown, network
+                                    1317,
+                                    1927,
+                                    3169,
+                                    4031,  // killed, or idle for too long
+                                    1020,
+                                    1180,
+                                    1205,
+                                    1213,
+                                    1412,
+                                    1613,
+                                    1614,
+                                    3058,
+                                    3101,  // lock conflicts and rollbacks
+                                    1047,
+                                    1836,
+                                    3032,
+                                    3100,  // a cluster's node is not ready, read-only or offline
+                                    CR_CONNECTION_ERROR,
+                                    CR_CONN_HOST_ERROR,
+                                    CR_IPSOCK_ERROR,
+                                    CR_UNKNOWN_HOST,
+                                    CR_SERVER_GONE_ERROR,
+                                    CR_SERVER_HANDSHAKE_ERR,
+                                    CR_SERVER_LOST,
+                                    CR_SERVER_LOST_EXTENDED,
+                                    CR_ERR_NET_READ,
+                                    CR_ERR_NET_WRITE};
+  constexpr unsigned prevented_by_option = 1290;
+  const auto has = [&](std::string_view part) { return message.contains(part); };
+  if (code == prevented_by_option) return has("read-only") || has("read_only");
+  // The library has one code for a refused certificate and for a connection that breaks under TLS.
+  if (code == CR_SSL_CONNECTION_ERROR)
+    return std::ranges::none_of(
+        std::initializer_list<std::string_view>{"ertificate", "does not support", "alert", "key", "No such file",
+                                                "not found", "PEM", "unsupported", "null parameter", "system lib"},
+        has);
+  return std::ranges::find(temporary, code) != std::end(temporary);
+}
+
+// The portable archive has the plug-ins beside its own copy of the library.
+std::string plugin_folder() {
+  Dl_info library{};
+  if (::dladdr(mysql_get_client_info(), &library) == 0) return {};
+  const std::string_view path = library.dli_fname;
+  std::string folder = fmt::format("{}libmariadb3/plugin", path.substr(0, path.rfind('/') + 1));
+  return folder.starts_with('/') && ::access(folder.c_str(), X_OK) == 0 ? folder : "";
+}
+
+bool is_built_with_openssl() {
+  const char* name = nullptr;
+  mariadb_get_infov(nullptr, MARIADB_TLS_LIBRARY, &name);
+  return name != nullptr && std::string_view(name).starts_with("OpenSSL");
+}
+
+}  // namespace
+
+thread_local Connection::Session* Connection::Session::active_ = nullptr;
+
+Connection::Session::Active::Active(Session& session) : outer_(std::exchange(active_, &session)) {
+  // OpenSSL would take another connection's error on this thread for ours.
+  if (session.uses_tls || !session.is_logged_in_) ERR_clear_error();
+}
+
+Connection::Session::Active::~Active() { active_ = outer_; }
+
+Connection::Session::~Session() {
+  Session* const outer = std::exchange(active_, nullptr);  // so that no wait succeeds
+  if (result != nullptr || binlog) cut_off();
+  if (handle != nullptr) mysql_close(handle);
+  ERR_clear_error();
+  active_ = outer;
+}
+
+void Connection::Session::free_result() { mysql_free_result(std::exchange(result, nullptr)); }
+
+void Connection::Session::cut_off() {
+  if (socket() >= 0) ::shutdown(socket(), SHUT_RDWR);
+  free_result();
+}
+
+TaskResult<> Connection::Session::log_in() {
+  // The library reads a comma as a list of hosts, and takes the worker's account for an empty user.
+  if (settings.host.empty() || settings.host.find_first_of("/, ") != std::string::npos)
+    return fatal(fmt::format("MySQL: \"{}\" is not the name or address of one host", printable(settings.host)));
+  if (settings.user.empty()) return fatal("MySQL: the user name is empty");
+  static const bool is_ready =
+      mysql_library_init(0, nullptr, nullptr) == 0 && ma_pvio_register_callback(1, on_transfer) == 0;
+  handle = is_ready ? mysql_init(nullptr) : nullptr;
+  if (handle == nullptr) return fatal("MySQL: the client library cannot be initialized");
+  set_options();
+  if (settings.tls != TlsMode::disabled) set_tls_options();
+  const bool has_brackets = settings.host.starts_with('[') && settings.host.ends_with(']');
+  const std::string host = has_brackets ? settings.host.substr(1, settings.host.size() - 2) : settings.host;
+  const unsigned long flags = (settings.allows_several_statements ? CLIENT_MULTI_STATEMENTS : 0) |
+                              (settings.counts_matched_rows ? CLIENT_FOUND_ROWS : 0);
+  const Active active(*this);
+  if (mysql_real_connect(handle, host.c_str(), settings.user.c_str(), settings.password.c_str(),
+                         settings.database.c_str(), settings.port, nullptr, flags) == nullptr)
+    return error();
+  is_logged_in_ = true;
+  uses_tls = mysql_get_ssl_cipher(handle) != nullptr;
+  if (settings.tls >= TlsMode::required && !uses_tls) return fatal("MySQL: the server does not support TLS");
+  return {};
+}
+
+void Connection::Session::set_options() {
+  const unsigned protocol = MYSQL_PROTOCOL_TCP;
+  const unsigned no = 0;
+  const unsigned resolver_seconds = 1;  // on_wait() ignores it, so it only limits the retries of a DNS lookup
+  const std::size_t max_packet = PacketBuffer::max_message_bytes;
+  mysql_optionsv(handle, MYSQL_OPT_PROTOCOL, &protocol);
+  mysql_optionsv(handle, MYSQL_OPT_LOCAL_INFILE, &no);
+  mysql_optionsv(handle, MYSQL_OPT_CONNECT_TIMEOUT, &resolver_seconds);
+  mysql_optionsv(handle, MYSQL_OPT_MAX_ALLOWED_PACKET, &max_packet);
+  mysql_optionsv(handle, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+  mysql_optionsv(handle, MARIADB_OPT_IO_WAIT, on_wait);
+  mysql_optionsv(handle, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name", "highwater-connect");
+  if (const std::string folder = plugin_folder(); !folder.empty())
+    mysql_optionsv(handle, MYSQL_PLUGIN_DIR, folder.c_str());
+  // Not `dialog`, which reads from the terminal.
+  std::string plugins = "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec";
+  if (settings.tls >= TlsMode::required) plugins += ",mysql_clear_password";
+  mysql_optionsv(handle, MARIADB_OPT_RESTRICTED_AUTH, plugins.c_str());
+}
+
+void Connection::Session::set_tls_options() {
+  const my_bool yes = 1;
+  const my_bool is_required = settings.tls >= TlsMode::required ? 1 : 0;
+  mysql_optionsv(handle, MYSQL_OPT_SSL_ENFORCE, &yes);
+  // Only with this option does the library refuse a server without TLS. on_transfer() may clear it afterwards.
+  mysql_optionsv(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &is_required);
+  mysql_optionsv(handle, MARIADB_OPT_TLS_VERSION, "TLSv1.2,TLSv1.3");
+  const auto set = [&](mysql_option option, const std::string& value) {
+    if (!value.empty()) mysql_optionsv(handle, option, value.c_str());
+  };
+  set(MYSQL_OPT_SSL_CA, settings.ca_file);
+  if (settings.tls >= TlsMode::verify_ca && settings.ca_file.empty()) {
+    set(MYSQL_OPT_SSL_CA, system_ca_file());
+    set(MYSQL_OPT_SSL_CAPATH, X509_get_default_cert_dir());  // with neither, the library would not verify
+  }
+  set(MYSQL_OPT_SSL_CERT, settings.certificate_file);
+  set(MYSQL_OPT_SSL_KEY, settings.key_file);
+  // Even an empty one, or OpenSSL would ask on the terminal.
+  mysql_optionsv(handle, MARIADB_OPT_TLS_PASSPHRASE, settings.key_password.c_str());
+}
+
+// The first write is the request for TLS, if there is one: the server offers TLS, and the handshake follows.
+void Connection::Session::on_transfer(int is_write, MYSQL* handle, const unsigned char* /*bytes*/,
+                                      std::size_t /*size*/) {
+  Session* const session = active_;
+  if (is_write == 0 || session == nullptr || session->handle != handle || std::exchange(session->has_written_, true))
+    return;
+  session->prepare_socket();
+  const my_bool no = 0;
+  if (session->settings.tls != TlsMode::verify_identity) mysql_optionsv(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
+}
+
+void Connection::Session::prepare_socket() {
+  ::fcntl(socket(), F_SETFL, ::fcntl(socket(), F_GETFL) | O_NONBLOCK);
+  ::fcntl(socket(), F_SETFD, FD_CLOEXEC);
+  for (const auto& [option, value] : {std::pair{TCP_KEEPIDLE, 30}, {TCP_KEEPINTVL, 10}, {TCP_KEEPCNT, 3}})
+    ::setsockopt(socket(), IPPROTO_TCP, option, &value, sizeof value);
+}
+
+int Connection::Session::on_wait(my_socket socket, my_bool is_read, int /*timeout*/) {
+  if (Session* const session = active_) {
+    auto ready = session->await(socket, is_read != 0 ? POLLIN : POLLOUT);
+    if (ready) return 1;
+    session->wait_error_ = std::move(ready).error();
+  }
+  errno = ETIMEDOUT;
+  return 0;
+}
+
+TaskResult<> Connection::Session::await(int socket, short events) {
+  for (Milliseconds silence{0};;) {
+    if (context_->is_cancelled()) return retriable("the task is stopping");
+    pollfd polled{.fd = socket, .events = events};
+    if (::poll(&polled, 1, static_cast<int>(cancel_interval.count())) > 0) return {};
+    silence += cancel_interval;
+    if (!is_logged_in_ && silence >= settings.connect_timeout)
+      return retriable(fmt::format("MySQL at {}:{} does not respond", settings.host, settings.port));
+    if (!is_logged_in_ || silence < settings.silence_limit) continue;
+    if (is_probe_ || !is_server_working()) return silence_error();
+    silence = {};
+  }
+}
+
+TaskResult<bool> Connection::Session::wait_for(short events, Milliseconds time) const {
+  if (context_->is_cancelled()) return retriable("the task is stopping");
+  pollfd polled{.fd = socket(), .events = events};
+  return ::poll(&polled, 1, static_cast<int>(std::min(time, cancel_interval).count())) > 0;
+}
+
+bool Connection::Session::is_server_working() const {
+  Settings limited = settings;
+  limited.connect_timeout = limited.silence_limit = std::min(settings.silence_limit, longest_probe);
+  auto session = std::make_unique<Session>(std::move(limited), *context_);
+  session->is_probe_ = true;
+  if (!session->log_in()) return false;
+  // In the excluded states it waits for the network, as we do.
+  const auto work =
+      Connection(std::move(session))
+          .query(
+              fmt::format("SELECT state FROM information_schema.processlist WHERE id = {} AND id <> connection_id() "
+                          "AND command = 'Query' "
+                          "AND coalesce(state, '') NOT IN ('Writing to net', 'Sending to client', 'Reading from net', "
+                          "'Receiving from client')",
+                          mysql_thread_id(handle)));
+  if (!work || work->size() == 0) return false;
+  context_->log().warn("MySQL has sent nothing for {} ms, but is working; its state is \"{}\"",
+                       settings.silence_limit.count(), printable(work->text(0, 0)));
+  return true;
+}
+
+TaskResult<std::size_t> Connection::Session::receive(std::span<char> space) {
+  if (socket() < 0) return server_error(CR_SERVER_GONE_ERROR, "HY000", "the connection is closed");
+  if (uses_tls) {
+    static const bool is_openssl = is_built_with_openssl();
+    if (!is_openssl) return fatal("MySQL: reading the binlog over TLS needs a libmariadb that is built with OpenSSL");
+    auto* const tls = static_cast<SSL*>(handle->net.pvio->ctls->ssl);
+    std::size_t size = 0;
+    ERR_clear_error();
+    if (SSL_read_ex(tls, space.data(), space.size(), &size) == 1) return size;
+    const int cause = SSL_get_error(tls, 0);
+    if (cause == SSL_ERROR_WANT_READ || cause == SSL_ERROR_WANT_WRITE) return 0;
+  } else {
+    const auto size = ::recv(socket(), space.data(), space.size(), MSG_DONTWAIT);
+    if (size > 0) return static_cast<std::size_t>(size);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+  }
+  return server_error(CR_SERVER_LOST, "HY000", "the connection was lost");
+}
+
+std::unexpected<TaskError> Connection::Session::silence_error() const {
+  return retriable(fmt::format("MySQL at {}:{} has not responded for {} ms", settings.host, settings.port,
+                               settings.silence_limit.count()));
+}
+
+std::unexpected<TaskError> Connection::Session::error() {
+  auto reported = server_error(mysql_errno(handle), mysql_sqlstate(handle), mysql_error(handle));
+  if (wait_error_) return std::unexpected(*wait_error_);
+  if (last_code != CR_PLUGIN_NOT_ALLOWED) return reported;
+  return fatal(
+      "MySQL: the account's authentication plug-in is not supported. One that needs the password in clear text works "
+      "only with the TLS mode required or above");
+}
+
+std::unexpected<TaskError> Connection::Session::server_error(unsigned code, std::string_view state,
+                                                             std::string_view message) {
+  constexpr std::size_t max_bytes = 700;
+  last_code = code;
+  last_state = state;
+  std::string text = fmt::format("{}: {} (error {}, SQLSTATE {})", server.is_mariadb() ? "MariaDB" : "MySQL",
+                                 printable(message.substr(0, max_bytes)), code, printable(state));
+  return may_pass(code, message) ? retriable(std::move(text)) : fatal(std::move(text));
+}
+
+}  // namespace highwater::connect::mysql
