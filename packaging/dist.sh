@@ -65,6 +65,8 @@ copy_libraries() {
   legacy=$(pkg-config --variable=modulesdir libcrypto)/legacy.so # decrypts older key stores
   install -D -m 644 "$legacy" "$root/lib/ossl-modules/legacy.so"
   package_of "$legacy" > "$work/packages"
+  # The default login of MySQL 8 is one of these plug-ins.
+  install -D -m 644 -t "$root/lib/libmariadb3/plugin" "$(pkg-config --variable=libdir libmariadb)"/libmariadb3/plugin/*.so
   needed_libraries > "$work/libraries"
   while read -r library; do
     install -m 644 "$library" "$root/lib/${library##*/}"
