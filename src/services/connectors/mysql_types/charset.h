@@ -1,5 +1,6 @@
 // Converts text in a character set of MySQL or MariaDB to UTF-8, with the result of the server's CONVERT(). Bytes that
-// are no character are an error, where the server gives '?'. Immutable, cheap to copy and safe to share between threads.
+// are no character are an error, where the server gives '?'. Immutable, cheap to copy and safe to share between
+// threads.
 #pragma once
 
 #include <cstdint>
