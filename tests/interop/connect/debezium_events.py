@@ -73,20 +73,24 @@ def inserts(base):
                INSERT INTO whole VALUES ({base}, 0, {LARGE}); INSERT INTO keyless VALUES ({base});"""
 
 
+def parsed(record):
+    headers = record.get("headers", [])
+    # Debezium also adds __debezium.context.* headers, which name its task.
+    return {"key": record["key"] and json.loads(record["key"]), "value": record["payload"] and json.loads(record["payload"]),
+            "headers": {name: text for name, text in zip(headers[::2], headers[1::2]) if ".context." not in name}}
+
+
 def comparable(record):
     """Without the time of processing, and for a snapshot without its position."""
-    value = record["payload"] and json.loads(record["payload"])
-    if value and "op" in (value["payload"] or {}):
-        event = value["payload"]
+    record = parsed(record)
+    if record["value"] and "op" in (record["value"]["payload"] or {}):
+        event = record["value"]["payload"]
         event |= dict.fromkeys(("ts_ms", "ts_us", "ts_ns"))
         if event["op"] == "r":
             event["source"] |= dict.fromkeys(("ts_ms", "ts_us", "ts_ns", "txId", "lsn", "sequence"))
         else:
             event["source"]["sequence"] = json.loads(event["source"]["sequence"])[1]
-    headers = record.get("headers", [])
-    # Debezium also adds __debezium.context.* headers, which name its task.
-    return {"key": record["key"] and json.loads(record["key"]), "value": value,
-            "headers": {name: text for name, text in zip(headers[::2], headers[1::2]) if ".context." not in name}}
+    return record
 
 
 def differences(ours, theirs, path=""):

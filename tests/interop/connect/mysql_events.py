@@ -1,0 +1,104 @@
+"""Runs Debezium on Apache's worker and our source on ours over the same MySQL and the same MariaDB, and compares keys, headers, schemas and values."""
+
+import argparse
+import contextlib
+import json
+import os
+import re
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
+
+import downloads  # noqa: E402
+
+from apache_connect import ApacheWorker  # noqa: E402
+from connector_lab import Lab, worker_settings  # noqa: E402
+from debezium_events import differences, parsed  # noqa: E402
+from mysql import MySql  # noqa: E402
+from mysql_workload import CHANGES, TABLES, VARIANTS, setup  # noqa: E402
+from services import Platform  # noqa: E402
+
+CLOCKS = ("ts_ms", "ts_us", "ts_ns")
+
+
+def capture(database, labs):
+    """The records of each lab by topic."""
+    database.sql(setup(database.flavor, "before"))
+    for side, lab in labs.items():
+        for variant, (tables, config) in VARIANTS.items():
+            name = f"{database.flavor}_{variant}"
+            history = {"schema.history.internal.kafka.topic": f"{name}-history", "schema.history.internal.kafka.bootstrap.servers": lab.bootstrap}
+            lab.create(name, database.source(f"{side}_{name}", tables) | history | config | {"topic.prefix": name})
+
+    def wait_for(topic, words, variants=VARIANTS):
+        for side, lab in labs.items():
+            for name in (f"{database.flavor}_{variant}.{topic}" for variant in variants):
+                lab.wait(f"{words} in {name} of {side}", lambda lab=lab, name=name: any(
+                    words in (record["payload"] or "") for record in lab.consume(name)), seconds=600, interval=1)
+
+    wait_for("shop.zz_marks", '"mark":"before"')
+    database.sql(setup(database.flavor, "after") + CHANGES)
+    wait_for("shop.zz_marks", '"the end"')
+    wait_for("transaction", "shop.zz_marks", ["other"])
+    topics = [f"{database.flavor}_{variant}{suffix}" for variant in VARIANTS for suffix in ("", ".transaction", *(f".shop.{table}" for table in TABLES))]
+    server = "no UUID" if database.is_mariadb else database.value("SELECT @@server_uuid")
+    records = {side: json.loads(json.dumps({topic: [parsed(record) for record in lab.consume(topic)] for topic in topics}).replace(server, "SERVER"))
+               for side, lab in labs.items()}
+    for lab in labs.values():
+        lab.delete_all()
+    return records
+
+
+def without_clocks(record):
+    event = (record["value"] or {}).get("payload") or {}
+    for part in (event, event.get("source") or {}):
+        part |= {name: "clock" for name in CLOCKS if part.get(name)}
+    return record
+
+
+def compare(ours, theirs):
+    found = []
+    for topic, records in theirs.items():
+        found += [f"{topic}: {len(ours[topic])} records, Debezium {len(records)}"] * (len(ours[topic]) != len(records))
+        found += [f"{topic}{line}" for pair in zip(ours[topic], records) for line in differences(*map(without_clocks, pair))]
+    return found
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--jars", required=True)
+    parser.add_argument("--flavors", default="mysql,mariadb")
+    parser.add_argument("--keep", help="a folder for the records of both sides; if it has Debezium's already, Debezium is not run")
+    parser.add_argument("--only-debezium", action="store_true")
+    arguments = parser.parse_args()
+    settings = worker_settings("events") | {"value.converter.replace.null.with.default": "false"}
+    failed = False
+    with contextlib.ExitStack() as stack:
+        # The topic's name is a part of the schemas, so each side has its own broker.
+        platform = stack.enter_context(Platform(arguments.binary))
+        labs = {} if arguments.only_debezium else {"ours": Lab(platform.bootstrap, platform.start("connect", settings))}
+        for flavor in arguments.flavors.split(","):
+            records = {}
+            if arguments.keep and os.path.exists(path := f"{arguments.keep}/{flavor}-theirs.json"):
+                with open(path, encoding="utf-8") as file:
+                    records["theirs"] = json.load(file)
+            elif "theirs" not in labs:
+                other = stack.enter_context(Platform(arguments.binary))
+                labs["theirs"] = Lab(other.bootstrap, ApacheWorker(other, arguments.jars, settings | {"plugin.path": downloads.installed("debezium-mysql")}))
+            with MySql(flavor, gtids=True, options=["--default-time-zone=+05:30"]) as database:
+                records |= capture(database, {side: lab for side, lab in labs.items() if side not in records})
+            for side in records if arguments.keep else ():
+                with open(f"{arguments.keep}/{flavor}-{side}.json", "w", encoding="utf-8") as file:
+                    json.dump(records[side], file)
+            if arguments.only_debezium:
+                continue
+            found = compare(records["ours"], records["theirs"])
+            total = sum(map(len, records["theirs"].values()))
+            print("\n".join([*dict.fromkeys(found), f"{flavor}: {total} records, {len(found)} differences from Debezium {downloads.DEBEZIUM}"]))
+            failed |= bool(found)
+    return int(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
