@@ -1,0 +1,285 @@
+#include "services/connectors/mysql_source/change_stream.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "services/connectors/mysql_source/snapshot.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+using mysql_schema::Effect;
+using Step = TransactionReader::Step;
+
+constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
+constexpr std::size_t steps_between_clocks = 64;
+constexpr std::size_t max_bindings = 1024;
+
+}  // namespace
+
+ChangeStream::ChangeStream(LogReader log, Offset offset, Schemas& schemas, const Options& options,
+                           SourceContext& context)
+    : options_(options),
+      context_(context),
+      schemas_(schemas),
+      reader_(std::move(log), options, TransactionBuilder::Keep::small),
+      offset_(std::move(offset)) {
+  if (!options.transaction_topic.empty()) bounds_.emplace(options.transaction_topic);
+  // Other filters count other changes, so the whole transaction is delivered again.
+  if (offset_.open_filter != options.filter_checksum) offset_.open_changes = 0;
+  offset_.open_filter = options.filter_checksum;
+  resumed_transaction_ = offset_.open_transaction;
+  resumed_changes_ = offset_.open_changes;
+}
+
+TaskResult<> ChangeStream::read(SourceBatch& batch) {
+  const auto deadline = std::chrono::steady_clock::now() + longest_batch;
+  origin_.now_us = capture::wall_clock_us();
+  bytes_ = 0;
+  // A batch ends with a transaction if it can.
+  for (std::size_t steps = 1; bytes_ < (transaction_ != nullptr ? batch_bytes : batch_bytes / 2); ++steps) {
+    if (transaction_ != nullptr) {
+      HW_TRY(deliver(batch.records));
+      continue;
+    }
+    if (steps % steps_between_clocks == 0 && std::chrono::steady_clock::now() > deadline) break;
+    HW_ASSIGN(const Step step, reader_.read(Milliseconds(batch.records.empty() ? 0 : 1)));
+    if (step == Step::ended) HW_TRY(on_transaction(reader_.transaction()));
+    if (step != Step::idle) continue;
+    if (batch.records.empty()) batch.idle_socket = reader_.log().socket();
+    break;
+  }
+  batch.ends_transaction = transaction_ == nullptr;
+  return {};
+}
+
+TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
+  using enum Transaction::Kind;
+  Position& position = offset_.position;
+  // After a failover, the new server's binlog can have delivered transactions after others.
+  const bool is_delivered = transaction.gtid && position.gtids && !reader_.log().server().dialect.mariadb &&
+                            position.gtids->contains(*transaction.gtid);
+  if (transaction.kind == xa_prepare) prepared_.add(transaction);
+  if (transaction.kind == xa_rollback || (transaction.kind == xa_commit && is_delivered))
+    prepared_.forget(transaction.xid);
+  if (transaction.kind == xa_commit && !is_delivered) {
+    HW_ASSIGN(transaction.content, prepared_.take(transaction, reader_.log().server(), options_, context_));
+  }
+  const Content& content = transaction.content;
+  const bool is_committed = transaction.kind == complete || transaction.kind == xa_commit;
+  if (is_committed && !is_delivered && (content.is_dropped || !content.entries.empty()))
+    return begin_delivery(transaction);
+  // A heartbeat would replace the fingerprint.
+  if (transaction.kind == none && transaction.end == position.at && position.server == reader_.log().server().identity)
+    return {};
+  advance(position, transaction);
+  has_moved_ = true;
+  return {};
+}
+
+void ChangeStream::advance(Position& position, const Transaction& transaction) const {
+  const Server& server = reader_.log().server();
+  position.at = transaction.end;
+  position.server = server.identity;
+  position.fingerprint = transaction.fingerprint;
+  if (transaction.kind != Transaction::Kind::none) {
+    if (!transaction.gtid) position.gtids.reset();
+    if (position.gtids) position.gtids->add(*transaction.gtid);
+  } else if (transaction.previous_gtids && server.has_gtids) {
+    if (!position.gtids) position.gtids = transaction.previous_gtids;
+    if (!server.dialect.mariadb) position.gtids->add_all(*transaction.previous_gtids);
+  }
+}
+
+Position ChangeStream::position_after() const {
+  Position position = offset_.position;
+  advance(position, *transaction_);
+  return position;
+}
+
+TaskResult<> ChangeStream::begin_delivery(Transaction& transaction) {
+  const Content& content = transaction.content;
+  if (content.is_dropped) {
+    const Position start{
+        .at = content.start, .server = reader_.log().server().identity, .fingerprint = {content.file_time}};
+    HW_ASSIGN(second_reader_, TransactionReader::open(start, TransactionBuilder::Keep::all, options_, context_));
+  }
+  transaction_ = &transaction;
+  next_entry_ = 0;
+  changes_ = 0;
+  offset_.open_transaction = transaction.id();
+  delivered_changes_ = offset_.open_transaction == resumed_transaction_ ? std::exchange(resumed_changes_, 0) : 0;
+  offset_.open_changes = delivered_changes_;
+  origin_.server_id = transaction.server_id;
+  origin_.gtid = transaction.gtid ? Value::string(offset_.open_transaction) : Value();
+  if (origin_.file.as_string() != content.start.file) origin_.file = Value::string(content.start.file);
+  origin_.thread = content.thread ? Value::int64(*content.thread) : Value();
+  origin_.query = {};
+  return {};
+}
+
+// One row or one entry.
+TaskResult<> ChangeStream::deliver(std::vector<Record>& records) {
+  if (binding_ != nullptr) return on_row(records);
+  const Content& content = transaction_->content;
+  if (next_entry_ == content.entries.size()) {
+    if (second_reader_) return read_again();
+    end_delivery(records);
+    return {};
+  }
+  const Entry& entry = content.entries[next_entry_++];
+  origin_.position = entry.position;
+  origin_.row = 0;
+  origin_.time_us = transaction_->commit_us != 0 ? transaction_->commit_us : entry.time * 1'000'000LL;
+  if (const auto* rows = std::get_if<StoredRows>(&entry.body))
+    return content.is_undone(entry) ? TaskResult<>() : start_rows(*rows);
+  // A rollback does not undo what a statement did to a table without transactions.
+  if (const auto* statement = std::get_if<Statement>(&entry.body)) return on_statement(*statement, records);
+  const std::string& sql = std::get<RowsStatement>(entry.body).sql;
+  origin_.query = Value::string(is_utf8(sql) ? sql : printable(sql));
+  return {};
+}
+
+TaskResult<> ChangeStream::read_again() {
+  constexpr std::size_t bytes_per_step = 64;  // so that the batch ends even if no event has rows for it
+  bytes_ += bytes_per_step;
+  HW_ASSIGN(const Step step, second_reader_->read(longest_batch));
+  if (step == Step::idle) bytes_ = batch_bytes;
+  Transaction& again = second_reader_->transaction();
+  transaction_->content.entries.clear();
+  transaction_->content.entries.swap(again.content.entries);
+  next_entry_ = 0;
+  if (step == Step::ended && again.kind != Transaction::Kind::none) second_reader_.reset();
+  return {};
+}
+
+void ChangeStream::end_delivery(std::vector<Record>& records) {
+  const std::int64_t time_us =
+      transaction_->commit_us != 0 ? transaction_->commit_us : transaction_->time * 1'000'000LL;
+  if (bounds_) bounds_->end(offset_.open_transaction, time_us, records);
+  advance(offset_.position, *transaction_);
+  offset_.history = schemas_.history_head();
+  offset_.open_changes = 0;
+  offset_.time = transaction_->time;
+  offset_.server_id = transaction_->server_id;
+  has_moved_ = true;
+  transaction_ = nullptr;
+}
+
+// False if an earlier task has delivered the change.
+bool ChangeStream::count_change() {
+  bytes_ += capture::event_overhead_bytes;
+  if (++changes_ <= delivered_changes_) return false;
+  offset_.open_changes = changes_;
+  return true;
+}
+
+// The events of a delivered change are only numbered.
+void ChangeStream::finish_change(const std::string& table, std::vector<Record>& records, std::size_t first) {
+  if (bounds_) bounds_->add(table, offset_.open_transaction, origin_.time_us, records, first);
+  if (changes_ <= delivered_changes_) records.resize(first);
+}
+
+TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<Record>& records) {
+  const Position after = position_after();
+  HW_ASSIGN(const Effect effect, schemas_.apply(statement, coordinates(), after));
+  bytes_ += statement.sql.size();
+  if (effect.kind == Effect::Kind::dml) return check_logged_change(effect);
+  if (effect.kind == Effect::Kind::truncate && !options_.skips('t')) {
+    for (const TableId& id : effect.tables) {
+      if (!options_.captures(id)) continue;
+      HW_ASSIGN(const auto table, schemas_.table(id, after));
+      count_change();
+      const std::size_t first = records.size();
+      table->append_truncate(origin_, records);
+      finish_change(table->full_name(), records, first);
+    }
+  }
+  if (effect.kind != Effect::Kind::schema) return {};
+  bindings_.clear();
+  for (const TableId& id : effect.unlogged_rows)
+    if (options_.captures(id))
+      context_.log().warn("{} at {} has changed the rows of {}, and the binlog has no events for that",
+                          effect.unlogged_by, coordinates().text(), id.to_string());
+  if (count_change() && options_.writes_schema_changes)
+    append_schema_changes(statement.sql, effect, origin_, options_, records);
+  return {};
+}
+
+TaskResult<> ChangeStream::check_logged_change(const Effect& effect) {
+  const auto captured = std::ranges::find_if(effect.tables, [&](const TableId& id) { return options_.captures(id); });
+  if (captured != effect.tables.end() || effect.tables.empty())
+    return fatal(
+        fmt::format("The binlog has a change of {} at {} as a statement, without its rows. Every session needs "
+                    "binlog_format=ROW; then reset the connector's offsets to take a new snapshot",
+                    effect.tables.empty() ? "unknown tables" : captured->to_string(), coordinates().text()));
+  const TableId& id = effect.tables.front();
+  if (!is_system_database(id.database) && !std::exchange(has_warned_of_statements_, true))
+    context_.log().warn(
+        "The binlog has a change of {} at {} as a statement. It is not captured, but changes that "
+        "its triggers make would be missed; every session should have binlog_format=ROW",
+        id.to_string(), coordinates().text());
+  return {};
+}
+
+TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
+  auto known = bindings_.find(rows.table.get());
+  if (known == bindings_.end()) {
+    const TableId id{rows.table->database, rows.table->table};
+    HW_ASSIGN(auto table, schemas_.table(id, position_after()));
+    auto formats = table->formats_for(*rows.table);
+    if (!formats)
+      return fatal(
+          fmt::format("The rows of {} at {} do not fit its definition: {}. The table was changed without the "
+                      "binlog, or the schema history is wrong; use snapshot.mode=recovery, or reset the "
+                      "connector's offsets",
+                      id.to_string(), coordinates().text(), formats.error().text));
+    const bool has_events = options_.captures(id) && !table->definition().is_sequence;
+    if (bindings_.size() >= max_bindings) bindings_.clear();
+    known = bindings_.emplace(rows.table.get(), Binding{rows.table, std::move(table), std::move(*formats), has_events})
+                .first;
+  }
+  if (const auto started = rows_.start(rows.view(), known->second.formats); !started)
+    return fatal(fmt::format("The rows at {} cannot be read: {}", coordinates().text(), started.error().text));
+  binding_ = &known->second;
+  bytes_ += rows.bytes.size();
+  return {};
+}
+
+TaskResult<> ChangeStream::on_row(std::vector<Record>& records) {
+  const Table& table = *binding_->table;
+  const auto has_row = rows_.next();
+  if (!has_row)
+    return fatal(fmt::format("The rows of {} at {} cannot be read: {}", table.full_name(), coordinates().text(),
+                             has_row.error().text));
+  if (!*has_row) {
+    binding_ = nullptr;
+    return {};
+  }
+  for (const Table::Cells row : {rows_.before(), rows_.after()}) {
+    bytes_ += row.size() * sizeof(Value);
+    if (const auto checked = origin_.row == 0 ? table.check_image(row) : Result<void>(); !checked)
+      return fatal(
+          fmt::format("The change of {} at {} is incomplete: {}. Every session needs binlog_row_image=FULL; "
+                      "then reset the connector's offsets to take a new snapshot",
+                      table.full_name(), coordinates().text(), checked.error().text));
+  }
+  const bool is_new = count_change();
+  Result<void> appended;
+  if (binding_->has_events && (is_new || bounds_)) {
+    const std::size_t first = records.size();
+    appended = table.append_change(rows_.before(), rows_.after(), origin_, records);
+    finish_change(table.full_name(), records, first);
+  }
+  ++origin_.row;
+  if (appended || !is_new) return {};
+  return capture::reject_row(
+      options_, context_,
+      fmt::format("the change of {} at {}: {}", table.full_name(), coordinates().text(), appended.error().text));
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,82 @@
+// The committed changes of the binlog as records, and the offset after them. A transaction is read to its end before
+// its first record; one that does not fit into memory is then read again over a second connection.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "services/connectors/capture/metadata_records.h"
+#include "services/connectors/mysql_binlog/row_reader.h"
+#include "services/connectors/mysql_source/schemas.h"
+#include "services/connectors/mysql_source/transaction_reader.h"
+
+namespace highwater::connect::mysql_source {
+
+class ChangeStream {
+ public:
+  // `log` has started at the offset, and `schemas` are those of the offset.
+  ChangeStream(LogReader log, Offset offset, Schemas& schemas, const Options& options, SourceContext& context);
+
+  // Sets the batch's records, ends_transaction and idle_socket.
+  TaskResult<> read(SourceBatch& batch);
+  const Offset& offset() const { return offset_; }
+  // Whether the offset has changed since the last call.
+  bool take_moved() { return std::exchange(has_moved_, false); }
+  bool has_gap() const { return reader_.log().has_gap(); }
+
+ private:
+  // A table map that fits the table's definition.
+  struct Binding {
+    std::shared_ptr<const mysql_binlog::TableMap> map;
+    std::shared_ptr<const Table> table;
+    std::vector<mysql_binlog::ColumnFormat> formats;
+    bool has_events = false;
+  };
+
+  TaskResult<> on_transaction(Transaction& transaction);
+  TaskResult<> begin_delivery(Transaction& transaction);
+  TaskResult<> deliver(std::vector<Record>& records);
+  TaskResult<> read_again();
+  void end_delivery(std::vector<Record>& records);
+  void advance(Position& position, const Transaction& transaction) const;
+  Position position_after() const;
+  Coordinates coordinates() const { return {transaction_->content.start.file, origin_.position}; }
+
+  TaskResult<> on_statement(const Statement& statement, std::vector<Record>& records);
+  TaskResult<> check_logged_change(const mysql_schema::Effect& effect);
+  TaskResult<> start_rows(const StoredRows& rows);
+  TaskResult<> on_row(std::vector<Record>& records);
+  bool count_change();
+  void finish_change(const std::string& table, std::vector<Record>& records, std::size_t first);
+
+  const Options& options_;
+  SourceContext& context_;
+  Schemas& schemas_;
+  TransactionReader reader_;
+  PreparedTransactions prepared_;
+  std::optional<capture::TransactionRecords> bounds_;
+  std::unordered_map<const mysql_binlog::TableMap*, Binding> bindings_;
+  Offset offset_;
+  bool has_moved_ = false;
+  std::string resumed_transaction_;  // an earlier task has delivered this many of its changes:
+  std::int64_t resumed_changes_ = 0;
+  std::size_t bytes_ = 0;  // of the batch
+  bool has_warned_of_statements_ = false;
+
+  // While a transaction is delivered. It belongs to reader_, which rests.
+  Transaction* transaction_ = nullptr;
+  std::optional<TransactionReader> second_reader_;  // refills the transaction's entries
+  std::size_t next_entry_ = 0;
+  std::int64_t changes_ = 0;            // that were read
+  std::int64_t delivered_changes_ = 0;  // by an earlier task
+  Origin origin_;
+  const Binding* binding_ = nullptr;  // while rows_ has an event
+  mysql_binlog::RowReader rows_;
+};
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,3 @@
+highwater_connector(mysql_source DEPS services/connectors/capture services/connectors/mysql services/connectors/mysql_binlog
+  services/connectors/mysql_schema services/connectors/mysql_types io/tls)
+highwater_parser_tests(services/connectors/mysql_source)

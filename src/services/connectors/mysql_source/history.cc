@@ -1,0 +1,129 @@
+#include "services/connectors/mysql_source/history.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "services/connectors/capture/envelope.h"
+#include "services/connectors/mysql_schema/table_changes.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+constexpr Milliseconds wait_step{200};
+constexpr int max_idle_steps = 150;
+constexpr std::size_t max_described_bytes = 900'000;  // a larger record leaves out tableChanges, to fit into the topic
+
+}  // namespace
+
+History::~History() {
+  if (producer_) producer_->close(Milliseconds(0));
+}
+
+std::unexpected<TaskError> History::error_of(std::string_view action, const kafka::Error& error) const {
+  std::string text =
+      fmt::format("{} the schema history topic {} failed: {}", action, options_.history_topic, error.text);
+  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
+}
+
+std::unexpected<TaskError> History::unusable(std::string_view problem) const {
+  return fatal(
+      fmt::format("The schema history topic {} {}. It must be kept without a limit on time or size. Rebuild "
+                  "it with snapshot.mode=recovery, or reset the connector's offsets",
+                  options_.history_topic, problem));
+}
+
+TaskResult<> History::create_topic() {
+  return context_.create_topic(
+      {.name = options_.history_topic,
+       .partitions = 1,
+       .settings = {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}}});
+}
+
+// Two passes, so that memory does not grow with the statements.
+TaskResult<> History::recover(const Offset& offset, mysql_schema::Catalog& catalog) {
+  HW_TRY(create_topic());
+  HW_ASSIGN(kafka::Consumer consumer, context_.open_consumer());
+  HistoryChain chain(offset);
+  HW_TRY(read(consumer, [&](const kafka::Received& received, const HistoryRecord& record) -> TaskResult<> {
+    chain.add(received.offset, history_id(*received.value), record);
+    return {};
+  }));
+  const auto selection = chain.select();
+  if (!selection) return unusable(selection.error().text);
+  const int release = catalog.server().version;
+  std::size_t applied = 0;
+  HW_TRY(read(consumer, [&](const kafka::Received& received, const HistoryRecord& record) -> TaskResult<> {
+    if (!std::ranges::binary_search(selection->numbers, received.offset)) return {};
+    ++applied;
+    catalog.set_version(record.release == 0 ? release : record.release);
+    const auto effect = catalog.apply(record.ddl, record.session);
+    if (effect || options_.skips_unreadable_ddl) return {};
+    return unusable(
+        fmt::format("has a statement at offset {} that cannot be followed: {}", received.offset, effect.error().text));
+  }));
+  catalog.set_version(release);
+  if (applied != selection->numbers.size()) return unusable("lost records while it was read");
+  head_ = selection->head;
+  return {};
+}
+
+TaskResult<> History::read(kafka::Consumer& consumer, const OnRecord& on_record) {
+  const kafka::Partition partition{options_.history_topic, 0};
+  if (const auto assigned = consumer.assign({partition}); !assigned) return error_of("Reading", assigned.error());
+  const auto first = consumer.offsets_for({partition}, kafka::earliest);
+  const auto last = first ? consumer.offsets_for({partition}, kafka::latest) : first;
+  if (!last) return error_of("Reading", last.error());
+  if (first->empty() || last->empty()) return retriable("The offsets of the schema history topic are not known yet");
+  std::int64_t next = first->begin()->second;
+  if (const auto sought = consumer.seek(partition, next); !sought) return error_of("Reading", sought.error());
+  for (int idle_steps = 0; next < last->begin()->second; ++idle_steps) {
+    if (context_.is_cancelled() || idle_steps > max_idle_steps)
+      return retriable("Kafka has not sent the records of the schema history topic " + options_.history_topic);
+    const auto records = consumer.poll(wait_step);
+    if (!records) return error_of("Reading", records.error());
+    for (const kafka::Received& received : *records) {
+      idle_steps = 0;
+      if (!received.value) continue;
+      const auto record = HistoryRecord::parse(*received.value);
+      if (!record)
+        return unusable(fmt::format("has an unreadable record at offset {}: {}", received.offset, record.error().text));
+      if (record->prefix == options_.prefix && !record->ddl.empty()) HW_TRY(on_record(received, *record));
+    }
+    next = consumer.position(partition).value_or(next);
+  }
+  return {};
+}
+
+TaskResult<> History::append(HistoryRecord record, std::span<const mysql_schema::TableChange> changes) {
+  if (!producer_) {
+    HW_TRY(create_topic());
+    HW_ASSIGN(producer_, context_.open_producer());
+  }
+  record.prefix = options_.prefix;
+  record.previous = head_;
+  const std::int64_t now_ms = capture::wall_clock_us() / 1000;
+  std::string text =
+      record.text(now_ms, table_changes_json(changes, mysql_schema::Comments{options_.types.includes_comments}));
+  if (text.size() > max_described_bytes) text = record.text(now_ms, Json::array());
+  const auto sent =
+      producer_->send({.topic = options_.history_topic, .value = text, .partition = 0}, [this](const auto& result) {
+        const std::lock_guard lock(mutex_);
+        if (!result && !failure_) failure_ = result.error();
+      });
+  if (!sent) return error_of("Writing to", sent.error());
+  head_ = history_id(text);
+  return {};
+}
+
+TaskResult<> History::flush() {
+  for (int steps = 0; producer_ && !producer_->flush(wait_step); ++steps)
+    if (context_.is_cancelled() || steps > max_idle_steps)
+      return retriable("Kafka has not acknowledged the records of the schema history topic " + options_.history_topic);
+  const std::lock_guard lock(mutex_);
+  if (failure_) return error_of("Writing to", *failure_);
+  return {};
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,106 @@
+#include "services/connectors/mysql_source/history_record.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "foundation/crypto/secrets.h"
+
+namespace highwater::connect::mysql_source {
+
+HistoryId history_id(std::string_view record) {
+  HistoryId id = 0;
+  for (const char byte : crypto::hash_of(crypto::Hash::sha_256, record).substr(0, sizeof(id)))
+    id = id << 8U | static_cast<unsigned char>(byte);
+  return id;
+}
+
+std::string history_id_text(HistoryId id) { return fmt::format("{:016x}", id); }
+
+std::optional<HistoryId> parse_history_id(std::string_view text) {
+  HistoryId id = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return id;
+}
+
+Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
+  HW_ASSIGN(const Json json, Json::parse(text));
+  if (!json["source"].is_object() || !json["position"].is_object()) return failure("it lacks source or position");
+  HistoryRecord record{.prefix = json["source"]["server"].text(),
+                       .is_snapshot = json["position"].contains("snapshot"),
+                       .ddl = json["ddl"].text(),
+                       .session = {.database = json["databaseName"].text()}};
+  HW_ASSIGN(record.position, Position::from_json(json["position"]));
+  const Json& own = json["highwater"];
+  if (own.is_null()) return record;
+  record.previous = parse_history_id(own["previous"].text());
+  if (!record.previous) return failure("highwater.previous is not an id");
+  record.release = whole_number<int>(own["release"].text()).value_or(0);
+  record.session.sql_mode = whole_number<std::uint64_t>(own["sql_mode"].text()).value_or(0);
+  record.session.explicit_defaults_for_timestamp = own["explicit_defaults_for_timestamp"].as_bool().value_or(true);
+  record.session.server_charset = own["character_set_server"].text();
+  record.session.failed = own["failed"].as_bool().value_or(false);
+  return record;
+}
+
+std::string HistoryRecord::text(std::int64_t now_ms, Json table_changes) const {
+  Json json = Json::object({{"source", Json::object({{"server", prefix}})}});
+  Json& place = json.add("position", position.to_json());
+  if (is_snapshot) place.add("snapshot", "INITIAL");
+  json.add("ts_ms", now_ms);
+  json.add("databaseName", session.database);
+  json.add("ddl", ddl);
+  json.add("tableChanges", std::move(table_changes));
+  json.add("highwater", Json::object({{"previous", history_id_text(previous.value_or(no_history))},
+                                      {"release", release},
+                                      {"sql_mode", session.sql_mode},
+                                      {"explicit_defaults_for_timestamp", session.explicit_defaults_for_timestamp},
+                                      {"character_set_server", session.server_charset},
+                                      {"failed", session.failed}}));
+  return json.dump();
+}
+
+bool HistoryRecord::precedes(const Position& start) const {
+  if (position.gtids && start.gtids)
+    return start.gtids->contains_all(*position.gtids) &&
+           (previous || is_snapshot || !position.gtids->contains_all(*start.gtids));
+  // GTIDs were turned on later.
+  return start.gtids || position.at <= start.at;
+}
+
+void HistoryChain::add(std::int64_t number, HistoryId id, const HistoryRecord& record) {
+  if (!record.previous) {
+    // A snapshot begins by dropping what an earlier one has created.
+    const std::string statement = record.position.to_json().dump() + record.session.database + '\n' + record.ddl;
+    if (!record.is_snapshot && !statements_of_debezium_.insert(history_id(statement)).second) return;
+  }
+  links_.push_back({id, record.previous ? *record.previous : std::exchange(last_of_debezium_, id), number});
+  if (offset_.history.empty() && record.precedes(offset_.position)) last_before_offset_ = id;
+}
+
+Result<HistoryChain::Selection> HistoryChain::select() const {
+  const std::optional<HistoryId> stored = parse_history_id(offset_.history);
+  Selection selection{.head = stored.value_or(last_before_offset_)};
+  if (stored == no_history) return selection;  // the server had no databases
+  if (links_.empty()) return failure("has no records of this connector");
+  if (selection.head == no_history) return failure("begins after the offset " + offset_.position.at.text());
+  HistoryId wanted = selection.head;
+  for (const Link& link : std::views::reverse(links_)) {
+    if (link.id != wanted) continue;
+    selection.numbers.push_back(link.number);
+    wanted = link.previous;
+  }
+  if (wanted != no_history)
+    return failure(selection.numbers.empty()
+                       ? "lacks the last record that the offset depends on"
+                       : fmt::format("lacks a record before its offset {}", selection.numbers.back()));
+  std::ranges::reverse(selection.numbers);
+  return selection;
+}
+
+}  // namespace highwater::connect::mysql_source

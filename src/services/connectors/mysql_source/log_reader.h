@@ -1,0 +1,60 @@
+// The events of the binlog from a position on, with their coordinates. It checks that the server's binlog is the one
+// that the position belongs to, and continues by GTID on another server.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/mysql_binlog/decoder.h"
+#include "services/connectors/mysql_source/server.h"
+
+namespace highwater::connect::mysql_source {
+
+class LogReader {
+ public:
+  // The `replica` has database.server.id. Any number of readers for a `lookup` can run beside it.
+  enum class Role : std::uint8_t { replica, lookup };
+
+  LogReader(const Options& options, const TaskContext& context) : options_(&options), context_(&context) {}
+
+  TaskResult<> start(const Position& position, Role role);
+  // Valid until the next call. Null if none has come in that time.
+  TaskResult<const mysql_binlog::Event*> next(Milliseconds wait);
+  // After an error: whether the server does not have the binlog from the position on.
+  bool has_gap() const { return has_gap_; }
+
+  const Server& server() const { return server_; }
+  int socket() const { return connection_->socket(); }
+  // It started by GTID, and the server may still be skipping transactions.
+  bool started_by_gtid() const { return started_by_gtid_; }
+  // Of the last event that is in a file. The events of a compressed transaction have those of the whole.
+  const Coordinates& end() const { return end_; }
+  std::uint64_t event_start() const { return event_start_; }
+  Fingerprint fingerprint() const;
+
+ private:
+  TaskResult<> choose_start(const Position& position);
+  TaskResult<> check_gtids(const Position& position);
+  TaskResult<> verify(const Position& position);
+  TaskResult<std::string_view> receive(Milliseconds wait);
+  TaskResult<const mysql_binlog::Event*> decode(std::string_view bytes);
+  void locate(const mysql_binlog::Event& event);
+  std::unexpected<TaskError> gap(std::string text);
+
+  const Options* options_;
+  const TaskContext* context_;
+  std::optional<mysql::Connection> connection_;
+  std::optional<mysql_binlog::Decoder> decoder_;
+  Server server_;
+  bool started_by_gtid_ = false;
+  bool has_gap_ = false;
+  std::string_view bytes_;  // of the event that the decoder has
+  Coordinates end_;
+  std::uint64_t event_start_ = 0;
+  std::uint32_t file_time_ = 0;
+};
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,95 @@
+#include "services/connectors/mysql_source/position.h"
+
+#include <fmt/core.h>
+
+#include <tuple>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "foundation/crypto/crc32c.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+template <class Number>
+Number number_at(const Json& json, std::string_view key) {
+  return whole_number<Number>(json[key].text()).value_or(0);
+}
+
+std::uint32_t position_checksum(const Json& json) {
+  const std::string text = fmt::format("{}:{}:{}", json["file"].text(), json["pos"].text(), json["gtids"].text());
+  return crypto::crc32c(as_bytes(text));
+}
+
+}  // namespace
+
+std::uint64_t Coordinates::file_number() const {
+  return whole_number<std::uint64_t>(std::string_view(file).substr(file.rfind('.') + 1)).value_or(0);
+}
+
+std::strong_ordering Coordinates::operator<=>(const Coordinates& other) const {
+  if (file == other.file) return position <=> other.position;
+  return std::tuple(file_number(), std::string_view(file)) <=>
+         std::tuple(other.file_number(), std::string_view(other.file));
+}
+
+Result<Position> Position::from_json(const Json& json) {
+  Position position{.at = {json["file"].text(), number_at<std::uint64_t>(json, "pos")}};
+  if (!json["gtids"].text().empty()) {
+    HW_ASSIGN(position.gtids, mysql_binlog::GtidSet::parse(json["gtids"].text()));
+  }
+  if (!position.gtids && (position.at.file.empty() || !whole_number<std::uint64_t>(json["pos"].text())))
+    return failure(R"(the offset must be {"file": NAME, "pos": NUMBER} or {"gtids": SET})");
+  if (position.at.position < first_event_position) position.at.position = first_event_position;
+  return position;
+}
+
+Json Position::to_json() const {
+  Json json = Json::object({{"file", at.file}, {"pos", at.position}});
+  if (gtids) json.add("gtids", gtids->text());
+  return json;
+}
+
+Result<Offset> Offset::from_json(const Json& json) {
+  Offset offset;
+  HW_ASSIGN(offset.position, Position::from_json(json));
+  // Debezium leaves "snapshot" in the offset of the last row.
+  const std::string& snapshot = json["snapshot"].text();
+  offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && json["snapshot_completed"].text() != "true";
+  if (json["checksum"].as_int() != position_checksum(json)) return offset;
+  Position& position = offset.position;
+  if (json.contains("gtids") && !position.gtids) position.gtids.emplace();
+  position.server = json["server"].text();
+  position.fingerprint = {number_at<std::uint32_t>(json, "file_sec"), number_at<std::uint32_t>(json, "last_size"),
+                          number_at<std::uint32_t>(json, "last_checksum")};
+  offset.history = json["history"].text();
+  offset.open_transaction = json["open_transaction"].text();
+  offset.open_changes = number_at<std::int64_t>(json, "open_changes");
+  offset.open_filter = number_at<std::int64_t>(json, "open_filter");
+  offset.time = number_at<std::uint32_t>(json, "ts_sec");
+  offset.server_id = number_at<std::uint32_t>(json, "server_id");
+  return offset;
+}
+
+Json Offset::to_json() const {
+  Json json = position.to_json();
+  json.add("ts_sec", time);
+  if (server_id != 0) json.add("server_id", server_id);
+  if (is_in_snapshot) {
+    json.add("snapshot", "INITIAL");
+    json.add("snapshot_completed", false);
+  }
+  json.add("checksum", position_checksum(json));
+  json.add("server", position.server);
+  json.add("file_sec", position.fingerprint.file_time);
+  json.add("last_size", position.fingerprint.event_size);
+  json.add("last_checksum", position.fingerprint.event_checksum);
+  json.add("history", history);
+  if (open_changes == 0) return json;
+  json.add("open_transaction", open_transaction);
+  json.add("open_changes", open_changes);
+  json.add("open_filter", open_filter);
+  return json;
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,65 @@
+// Places in the binlog, and the connector's offset; see docs/formats/connectors.md. Pure.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "foundation/json/json.h"
+#include "services/connectors/mysql_binlog/gtid.h"
+
+namespace highwater::connect::mysql_source {
+
+inline constexpr std::uint64_t first_event_position = 4;
+
+// Only those of one server can be compared.
+struct Coordinates {
+  std::string file;
+  std::uint64_t position = first_event_position;
+
+  // The digits after the last dot, of which there can be more than six.
+  std::uint64_t file_number() const;
+  std::string text() const { return file + ":" + std::to_string(position); }
+  std::strong_ordering operator<=>(const Coordinates& other) const;
+  bool operator==(const Coordinates& other) const = default;
+};
+
+// Tells a binlog from another with the same file names. Zero is unknown.
+struct Fingerprint {
+  std::uint32_t file_time = 0;   // when the file was created, in seconds
+  std::uint32_t event_size = 0;  // of the event that ends at the position
+  std::uint32_t event_checksum = 0;
+};
+
+// Between two transactions.
+struct Position {
+  Coordinates at;
+  std::optional<mysql_binlog::GtidSet> gtids;  // all that precede it; nothing if that is unknown
+  std::string server;                          // Server::identity of `at`; empty if it is unknown
+  Fingerprint fingerprint;
+
+  // Debezium's members: file, pos and gtids.
+  static Result<Position> from_json(const Json& json);
+  Json to_json() const;
+};
+
+struct Offset {
+  Position position;    // all transactions before it are delivered
+  std::string history;  // the id of the last record of the schema history there; empty if it is unknown
+  bool is_in_snapshot = false;
+  // The transaction that is partly delivered, and how many of its changes pass the filters with this checksum.
+  std::string open_transaction;
+  std::int64_t open_changes = 0;
+  std::int64_t open_filter = 0;
+  // Of the last transaction, for people.
+  std::uint32_t time = 0;
+  std::uint32_t server_id = 0;
+
+  // Of Debezium's offset and an edited one, only file, pos, gtids and snapshot count.
+  static Result<Offset> from_json(const Json& json);
+  Json to_json() const;
+};
+
+}  // namespace highwater::connect::mysql_source

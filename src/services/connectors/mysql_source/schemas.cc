@@ -1,0 +1,158 @@
+#include "services/connectors/mysql_source/schemas.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "services/connectors/mysql_schema/table_changes.h"
+
+namespace highwater::connect::mysql_source {
+
+using mysql_schema::Catalog;
+using mysql_schema::Effect;
+
+TaskResult<> Schemas::recover(const Offset& offset) {
+  catalog_ = Catalog(server_.dialect);
+  tables_.clear();
+  return history_.recover(offset, catalog_);
+}
+
+TaskResult<> Schemas::reset(const Definitions& definitions, const Position& position) {
+  catalog_ = Catalog(server_.dialect);
+  tables_.clear();
+  history_.start_anew();
+  for (const auto& [id, definition] : definitions) HW_TRY(add(id, definition.ddl, position));
+  return history_.flush();
+}
+
+TaskResult<> Schemas::rebuild(mysql::Connection& connection, const Position& position) {
+  HW_ASSIGN(Definitions definitions, read_definitions(connection, Scope::databases_and_tables, options_));
+  HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
+  for (const auto& [id, at] : changed) {
+    if (options_.reads(id))
+      return fatal(
+          fmt::format("The schema history cannot be rebuilt, because {} was changed at {}, after the offset "
+                      "{}; reset the connector's offsets to take a new snapshot",
+                      id.to_string(), at.text(), position.at.text()));
+    definitions.erase(id);
+  }
+  return reset(definitions, position);
+}
+
+TaskResult<> Schemas::add(const TableId& id, const std::string& ddl, const Position& position) {
+  const mysql_schema::Session session{.database = id.database, .server_charset = server_.dialect.charset};
+  const auto effect = catalog_.apply(ddl, session);
+  if (!id.table.empty() && options_.reads(id) && !catalog_.find(id))
+    return fatal(fmt::format("The definition of {} cannot be read: {}", id.to_string(),
+                             effect ? catalog_.why_unknown(id) : effect.error().text));
+  if (!effect) return {};
+  return history_.append(
+      {.position = position, .is_snapshot = true, .ddl = ddl, .session = session, .release = server_.dialect.version},
+      effect->changes);
+}
+
+// A table that the history has must be followed, even if the filters no longer admit it.
+bool Schemas::concerns(const Effect& effect, const Catalog& before) const {
+  const std::set<TableId> tables = changed_tables(effect);
+  if (tables.empty()) return options_.stores_database(effect.database);
+  return std::ranges::any_of(tables, [&](const TableId& id) { return options_.stores(id) || before.find(id); });
+}
+
+TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates& at, const Position& after) {
+  // An empty catalog shows what kind of statement it is, without a copy of the real one.
+  auto effect = Catalog(server_.dialect).apply(statement.sql, statement.session);
+  if (effect && effect->kind == Effect::Kind::schema && !statement.problem.empty()) effect = failure(statement.problem);
+  if (!effect) {
+    const std::string problem =
+        fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text);
+    if (!options_.skips_unreadable_ddl)
+      return fatal(problem +
+                   ". If it changes no captured table, set schema.history.internal.skip.unparseable.ddl=true");
+    context_.log().warn("{}", problem);
+    return Effect();
+  }
+  if (effect->kind != Effect::Kind::schema && effect->unknown.empty()) return std::move(*effect);
+  if (!concerns(*effect, catalog_)) return Effect();
+  effect = catalog_.apply(statement.sql, statement.session);
+  if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
+  for (const TableId& id : changed_tables(*effect)) tables_.erase(id);
+  HW_TRY(history_.append(
+      {.position = after, .ddl = statement.sql, .session = statement.session, .release = server_.dialect.version},
+      effect->changes));
+  HW_TRY(history_.flush());
+  return std::move(*effect);
+}
+
+TaskResult<std::shared_ptr<const Table>> Schemas::table(const TableId& id, const Position& position) {
+  if (!catalog_.find(id)) {
+    const std::string cause(catalog_.why_unknown(id));
+    if (const auto fetched = fetch(id, position); !fetched)
+      return std::unexpected(
+          TaskError{fetched.error().kind,
+                    fmt::format("The definition of {} at {} is not known: {}. {}", id.to_string(), position.at.text(),
+                                cause.empty() ? "the schema history does not have it" : cause, fetched.error().text)});
+  }
+  const auto definition = catalog_.find(id);
+  std::shared_ptr<const Table>& table = tables_[definition->id];
+  if (table && &table->definition() == definition.get()) return table;
+  auto created = Table::create(definition, options_, context_.log());
+  if (!created) return fatal(fmt::format("The table {} cannot be captured: {}", id.to_string(), created.error().text));
+  return table = std::make_shared<const Table>(std::move(*created));
+}
+
+TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
+  HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
+  HW_ASSIGN(const std::string ddl, show_create(connection, id));
+  HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
+  if (const auto change = changed.find(id); change != changed.end())
+    return fatal(
+        fmt::format("The server's present one does not apply, because the table was changed at {}; reset the "
+                    "connector's offsets to take a new snapshot",
+                    change->second.text()));
+  context_.log().info("Took the definition of {} from the server", id.to_string());
+  HW_TRY(add(id, ddl, position));
+  if (!catalog_.find(id)) return fatal("The server's present one cannot be read");
+  return history_.flush();
+}
+
+std::vector<TableId> Schemas::captured_tables() const {
+  std::vector<TableId> ids;
+  for (const auto& table : catalog_.tables())
+    if (options_.captures(table->id) && !table->is_sequence) ids.push_back(table->id);
+  return ids;
+}
+
+void append_schema_changes(const std::string& ddl, const Effect& effect, const Origin& origin, const Options& options,
+                           std::vector<Record>& records) {
+  const std::string base = "io.debezium.connector." + options.connector_name + ".SchemaChange";
+  const Schema text = Schema(Type::string).optional();
+  const Schema key = Schema::structure({{"databaseName", Type::string}}).with_name(base + "Key").with_version(1);
+  const Value statement = Value::string(is_utf8(ddl) ? ddl : printable(ddl));
+  const auto append = [&](const TableId& id, std::span<const mysql_schema::TableChange> changes) {
+    const SourceBlock source(options, id);
+    const Value database = Value::string(id.database);
+    const Schema schema = Schema::structure({{"source", source.schema()},
+                                             {"ts_ms", Type::int64},
+                                             {"databaseName", text},
+                                             {"schemaName", text},
+                                             {"ddl", text},
+                                             {"tableChanges", mysql_schema::table_changes_schema()}});
+    Value value =
+        Value::structure({source.at(origin),
+                          Value::int64(origin.now_us / 1000),
+                          database,
+                          {},
+                          statement,
+                          table_changes_value(changes, mysql_schema::Comments{options.types.includes_comments})});
+    records.push_back({.topic = options.prefix,
+                       .key = {key, Value::structure({database})},
+                       .value = {schema.with_name(base + "Value").with_version(1), std::move(value)},
+                       .partition = 0});
+  };
+  if (effect.changes.empty()) append(effect.tables.empty() ? TableId{effect.database} : effect.tables.front(), {});
+  for (const auto& change : effect.changes) append(change.id, {&change, 1});
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,57 @@
+// The definitions of the tables at the stream's position. Each change goes to the schema history before it counts.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "services/connectors/mysql_source/definitions.h"
+#include "services/connectors/mysql_source/history.h"
+#include "services/connectors/mysql_source/table.h"
+#include "services/connectors/mysql_source/transaction.h"
+
+namespace highwater::connect::mysql_source {
+
+class Schemas {
+ public:
+  // `server` must outlive this.
+  Schemas(const Server& server, const Options& options, SourceContext& context)
+      : server_(server), options_(options), context_(context), history_(options, context), catalog_(server.dialect) {}
+
+  // One of these three comes first.
+  TaskResult<> recover(const Offset& offset);
+  // Begins a new history with the definitions, which are those at `position`.
+  TaskResult<> reset(const Definitions& definitions, const Position& position);
+  // The same with the server's present ones. Fails if a captured table was changed since `position`.
+  TaskResult<> rebuild(mysql::Connection& connection, const Position& position);
+
+  // `after` follows the statement, and `at` is for messages. The effect of one that does not concern the connector is
+  // irrelevant.
+  TaskResult<mysql_schema::Effect> apply(const Statement& statement, const Coordinates& at, const Position& after);
+  // If the table is unknown, takes its definition from the server, provided that nothing has changed it since
+  // `position`.
+  TaskResult<std::shared_ptr<const Table>> table(const TableId& id, const Position& position);
+
+  const mysql_schema::Catalog& catalog() const { return catalog_; }
+  std::vector<TableId> captured_tables() const;
+  std::string history_head() const { return history_.head(); }
+
+ private:
+  TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position);
+  TaskResult<> fetch(const TableId& id, const Position& position);
+  bool concerns(const mysql_schema::Effect& effect, const mysql_schema::Catalog& before) const;
+
+  const Server& server_;
+  const Options& options_;
+  SourceContext& context_;
+  History history_;
+  mysql_schema::Catalog catalog_;
+  std::map<TableId, std::shared_ptr<const Table>> tables_;  // made from catalog_ on demand
+};
+
+// For the topic of schema changes: one record for each table change, or one for a statement without any.
+void append_schema_changes(const std::string& ddl, const mysql_schema::Effect& effect, const Origin& origin,
+                           const Options& options, std::vector<Record>& records);
+
+}  // namespace highwater::connect::mysql_source

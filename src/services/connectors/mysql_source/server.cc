@@ -1,0 +1,132 @@
+#include "services/connectors/mysql_source/server.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "http/message.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+// The server's defaults may limit the rows or the time of a query. It waits for an hour while Kafka takes no records.
+constexpr std::string_view unlimited_session =
+    "sql_select_limit = 18446744073709551615, sql_big_selects = 1, net_write_timeout = 3600, autocommit = 1";
+
+TaskResult<mysql::Rows> log_status(mysql::Connection& connection) {
+  auto status =
+      connection.query(connection.server().is_mysql_since(80200) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS");
+  if (!status) return during("Reading the binlog's position", status.error());
+  if (status->size() == 0) return fatal("The server has no binlog; start it with log_bin");
+  return status;
+}
+
+// False if the user may not ask.
+TaskResult<bool> is_replica(mysql::Connection& connection) {
+  const mysql::Server& server = connection.server();
+  const auto status = connection.query(server.is_mariadb()            ? "SHOW ALL SLAVES STATUS"
+                                       : server.is_mysql_since(80022) ? "SHOW REPLICA STATUS"
+                                                                      : "SHOW SLAVE STATUS");
+  if (!status && status.error().is_retriable()) return std::unexpected(status.error());
+  return status && status->size() > 0;
+}
+
+}  // namespace
+
+std::unexpected<TaskError> during(std::string_view action, const TaskError& error) {
+  return std::unexpected(TaskError{error.kind, fmt::format("{} failed: {}", action, error.text)});
+}
+
+TaskResult<mysql::Connection> open_database(const Options& options, const TaskContext& context) {
+  HW_ASSIGN(auto connection, mysql::Connection::open(options.connection, context));
+  for (const std::string& statement : options.initial_statements)
+    if (const auto done = connection.execute(statement); !done)
+      return during("database.initial.statements", done.error());
+  HW_TRY(connection.execute(fmt::format("{}, {}, {} = 0, lock_wait_timeout = {}", mysql_types::session_settings,
+                                        unlimited_session,
+                                        connection.server().is_mariadb() ? "max_statement_time" : "max_execution_time",
+                                        std::max<std::int64_t>(1, (options.lock_timeout.count() + 999) / 1000))));
+  // Row events have the generated primary key.
+  if (connection.server().is_mysql_since(80030))
+    HW_TRY(connection.execute("SET SESSION show_gipk_in_create_table_and_information_schema = ON"));
+  return connection;
+}
+
+TaskResult<Server> Server::read(mysql::Connection& connection) {
+  HW_ASSIGN(const mysql::Rows rows,
+            connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('log_bin', 'binlog_format', "
+                             "'binlog_row_image', 'binlog_order_commits', 'gtid_mode', 'server_id', 'server_uuid', "
+                             "'log_slave_updates', 'log_replica_updates', 'lower_case_table_names', "
+                             "'character_set_server', 'slave_parallel_workers', 'replica_parallel_workers')"));
+  Server server;
+  auto& variables = server.variables;
+  for (int row = 0; row < rows.size(); ++row)
+    variables[replace_all(rows.text(row, 0), "slave", "replica")] = rows.text(row, 1);
+  const bool is_mariadb = connection.server().is_mariadb();
+  server.dialect = {.mariadb = is_mariadb,
+                    .version = connection.server().release,
+                    .lower_case_table_names = whole_number<int>(variables["lower_case_table_names"]).value_or(0),
+                    .charset = variables["character_set_server"]};
+  server.identity = variables[is_mariadb ? "server_id" : "server_uuid"];
+  server.has_gtids = is_mariadb || variables["gtid_mode"] == "ON";
+  return server;
+}
+
+TaskResult<> check_binlog_settings(mysql::Connection& connection, const Server& server, const Options& options) {
+  auto variables = server.variables;
+  if (variables["log_bin"] != "ON") return fatal("The server has no binlog; start it with log_bin");
+  if (!options.streams()) return {};
+  for (const auto& [name, wanted] : {std::pair("binlog_format", "ROW"), std::pair("binlog_row_image", "FULL")})
+    if (!variables[name].starts_with(wanted))
+      return fatal(
+          fmt::format("The server has {0}={1}; change data capture needs {0}={2}", name, variables[name], wanted));
+  if (variables["log_replica_updates"] != "OFF") return {};
+  HW_ASSIGN(const bool replicates, is_replica(connection));
+  if (!replicates) return {};
+  return fatal(
+      "The server is a replica that does not write replicated changes to its binlog; start it with log_slave_updates "
+      "(log_replica_updates), or connect to the primary");
+}
+
+TaskResult<> check_binlog_filters(mysql::Connection& connection, std::span<const TableId> tables) {
+  HW_ASSIGN(const mysql::Rows status, log_status(connection));
+  const auto logged = http::split_list(status.cell(0, 2).value_or(""));
+  const auto ignored = http::split_list(status.cell(0, 3).value_or(""));
+  for (const TableId& table : tables)
+    if (logged.empty() ? std::ranges::count(ignored, table.database) > 0
+                       : std::ranges::count(logged, table.database) == 0)
+      return fatal(
+          fmt::format("The server's {} keeps the changes of {} out of the binlog; change that option, or "
+                      "leave the database out with database.exclude.list",
+                      logged.empty() ? "binlog-ignore-db" : "binlog-do-db", table.to_string()));
+  return {};
+}
+
+TaskResult<Position> read_log_end(mysql::Connection& connection) {
+  const bool is_mariadb = connection.server().is_mariadb();
+  // First, so that the GTIDs are never beyond the coordinates.
+  HW_ASSIGN(const mysql::Rows gtids,
+            connection.query(is_mariadb ? "SELECT @@GLOBAL.gtid_binlog_pos, 'ON'"
+                                        : "SELECT @@GLOBAL.gtid_executed, @@GLOBAL.gtid_mode"));
+  HW_ASSIGN(const mysql::Rows status, log_status(connection));
+  Position end{.at = {status.text(0, 0), static_cast<std::uint64_t>(status.integer(0, 1))}};
+  if (gtids.text(0, 1) != "ON") return end;
+  auto set = mysql_binlog::GtidSet::parse(gtids.text(0, 0));
+  if (!set) return fatal("The server's GTIDs cannot be read: " + set.error().text);
+  end.gtids = std::move(*set);
+  return end;
+}
+
+TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connection) {
+  const auto rows = connection.query("SHOW BINARY LOGS");
+  if (!rows) return during("Listing the binlog's files", rows.error());
+  if (rows->size() == 0) return fatal("The server has no binlog; start it with log_bin");
+  std::vector<Coordinates> files;
+  for (int row = 0; row < rows->size(); ++row)
+    files.push_back({rows->text(row, 0), static_cast<std::uint64_t>(rows->integer(row, 1))});
+  return files;
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,125 @@
+#include "services/connectors/mysql_source/snapshot.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "services/connectors/mysql/quoting.h"
+#include "services/connectors/mysql_source/schemas.h"
+
+namespace highwater::connect::mysql_source {
+
+Snapshot::Snapshot(View view, const Server& server, const Options& options, SourceContext& context)
+    : options_(options),
+      context_(context),
+      view_(std::move(view)),
+      catalog_(server.dialect),
+      next_definition_(view_.definitions.begin()),
+      origin_{.time_us = capture::wall_clock_us(),
+              .snapshot = Value::string("true"),
+              .file = Value::string(view_.position.at.file),
+              .position = view_.position.at.position} {}
+
+TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
+  origin_.now_us = capture::wall_clock_us();
+  for (std::size_t bytes = 0; bytes < batch_bytes; bytes += capture::event_overhead_bytes) {
+    if (table_) {
+      HW_ASSIGN(const std::size_t row_bytes, read_row(records));
+      bytes += row_bytes;
+    } else if (next_definition_ != view_.definitions.end()) {
+      bytes += announce_definition(records);
+    } else if (next_table_ < view_.tables.size()) {
+      HW_TRY(start_table(view_.tables[next_table_++]));
+    } else {
+      // Without its lock, the view of a table that has no transactions has moved on.
+      if (view_.lock && view_.lock->is_closed()) return retriable("The snapshot has lost its read lock");
+      marker_.finish(records);
+      return true;
+    }
+  }
+  return false;
+}
+
+std::size_t Snapshot::announce_definition(std::vector<Record>& records) {
+  constexpr std::size_t growth = 16;  // from a statement to its record
+  const auto& [id, definition] = *next_definition_++;
+  const auto effect = catalog_.apply(definition.ddl, {.database = id.database});
+  if (effect && options_.writes_schema_changes)
+    append_schema_changes(definition.ddl, *effect, origin_, options_, records);
+  const bool cascades =
+      std::ranges::any_of(std::array{"ON DELETE CASCADE", "ON DELETE SET", "ON UPDATE CASCADE", "ON UPDATE SET"},
+                          [&](const char* action) { return definition.ddl.contains(action); });
+  if (cascades && options_.captures(id))
+    context_.log().warn(
+        "A foreign key of {} changes its rows, and the server does not write those changes to the binlog",
+        id.to_string());
+  return growth * definition.ddl.size();
+}
+
+TaskResult<> Snapshot::start_table(const TableId& id) {
+  const std::string name = id.to_string();
+  const auto definition = catalog_.find(id);
+  if (!definition) return fatal(fmt::format("The definition of {} cannot be read: {}", name, catalog_.why_unknown(id)));
+  auto table = Table::create(definition, options_, context_.log());
+  if (!table) return fatal(fmt::format("The table {} cannot be captured: {}", name, table.error().text));
+  table_ = std::move(*table);
+  if (!view_.definitions.at(id).is_transactional && !view_.lock)
+    context_.log().warn(
+        "The table {} has no transactions, so its rows can include changes that the stream then "
+        "repeats; snapshot.locking.mode=extended prevents that",
+        name);
+  std::string source = mysql::quote_name(id.database, id.table);
+  if (const auto query = options_.snapshot_queries.find(name); query != options_.snapshot_queries.end()) {
+    HW_TRY(view_.connection.execute("USE " + mysql::quote_name(id.database)));
+    HW_ASSIGN(source, override_source(query->second));
+  }
+  context_.log().info("Reading the table {}", name);
+  marker_.start_table();
+  const auto started = view_.connection.stream(fmt::format("SELECT {} FROM {}", table_->select_list(), source));
+  if (started) return {};
+  if (view_.connection.last_error_code() == mysql::error_code::table_definition_changed)
+    return retriable(fmt::format("The table {} was rebuilt while the snapshot started", name));
+  return during("Reading " + name, started.error());
+}
+
+// The columns that the query leaves out are null, as in Debezium. It must have those of the key.
+TaskResult<std::string> Snapshot::override_source(const std::string& query) {
+  const auto given = view_.connection.query(fmt::format("SELECT * FROM ({}\n) given LIMIT 0", query));
+  if (!given) return during("snapshot.select.statement.overrides." + table_->full_name(), given.error());
+  const mysql_schema::Table& definition = table_->definition();
+  std::vector<bool> is_given(definition.columns.size());
+  for (const mysql::Field& field : given->fields())
+    if (const auto cell = definition.find(field.name)) is_given[*cell] = true;
+  std::string missing;
+  for (std::size_t cell = 0; cell < is_given.size(); ++cell) {
+    if (is_given[cell]) continue;
+    const std::string& column = definition.columns[cell].name;
+    if (std::ranges::count(table_->events().key_columns(), cell, &capture::Column::cell) > 0)
+      return fatal(
+          fmt::format("snapshot.select.statement.overrides.{} lacks the key's column {}", table_->full_name(), column));
+    missing += ", NULL AS " + mysql::quote_name(column);
+    table_->make_optional(cell);
+  }
+  return fmt::format("(SELECT given.*{} FROM ({}\n) given) completed", missing, query);
+}
+
+TaskResult<std::size_t> Snapshot::read_row(std::vector<Record>& records) {
+  const auto row = view_.connection.next_row();
+  if (!row) return during("Reading " + table_->full_name(), row.error());
+  if (row->empty()) {
+    table_.reset();
+    return 0;
+  }
+  if (const auto appended = table_->append_read(*row, origin_, records)) {
+    marker_.hold_last(records);
+  } else {
+    HW_TRY(capture::reject_row(options_, context_,
+                               fmt::format("a row of {}: {}", table_->full_name(), appended.error().text)));
+  }
+  std::size_t bytes = 0;
+  for (const mysql::TextCell& cell : *row) bytes += sizeof(Value) + cell.value_or("").size();
+  return bytes;
+}
+
+}  // namespace highwater::connect::mysql_source

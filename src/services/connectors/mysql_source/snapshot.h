@@ -1,0 +1,43 @@
+// Reads a view: first its definitions for the topic of schema changes, then the rows of its tables.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/connectors/capture/snapshot_marker.h"
+#include "services/connectors/mysql_source/table.h"
+#include "services/connectors/mysql_source/view.h"
+
+namespace highwater::connect::mysql_source {
+
+// Smaller than other sources' batches: the records of a batch take several times the memory of their rows.
+inline constexpr std::size_t batch_bytes = capture::batch_bytes / 2;
+
+class Snapshot {
+ public:
+  Snapshot(View view, const Server& server, const Options& options, SourceContext& context);
+
+  // Appends a batch. True after the last row.
+  TaskResult<bool> read(std::vector<Record>& records);
+
+ private:
+  // These two return the bytes that they have read.
+  std::size_t announce_definition(std::vector<Record>& records);
+  TaskResult<std::size_t> read_row(std::vector<Record>& records);
+  TaskResult<> start_table(const TableId& id);
+  TaskResult<std::string> override_source(const std::string& query);
+
+  const Options& options_;
+  SourceContext& context_;
+  View view_;
+  mysql_schema::Catalog catalog_;  // of the definitions that were announced; the stream's can be older
+  Definitions::const_iterator next_definition_;
+  std::size_t next_table_ = 0;
+  std::optional<Table> table_;  // whose rows the connection is sending
+  Origin origin_;
+  capture::SnapshotMarker marker_;
+};
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,224 @@
+#include "services/connectors/mysql_source/source.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "foundation/base/try.h"
+#include "services/connectors/mysql_source/change_stream.h"
+#include "services/connectors/mysql_source/snapshot.h"
+#include "services/connectors/mysql_source/tls_files.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr Milliseconds offset_interval{1000};  // of offsets without records; also the longest wait
+
+class BinlogSource final : public SourceTask {
+ public:
+  BinlogSource(Config config, SourceContext& context, std::string_view connector)
+      : options_(config, connector), context_(context), partition_(Json::object({{"server", options_.prefix}})) {}
+
+  TaskResult<> start(const Config& config) {
+    HW_ASSIGN(const std::optional<Offset> stored, stored_offset());
+    if (stored && !stored->is_in_snapshot && !options_.streams()) return {};
+    HW_TRY(tls_files_.load(config, context_, options_.connection));
+    HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
+    HW_ASSIGN(server_, Server::read(connection));
+    HW_TRY(check_binlog_settings(connection, server_, options_));
+    schemas_.emplace(server_, options_, context_);
+    bool is_resumed = false;
+    if (stored && options_.streams()) {
+      HW_ASSIGN(is_resumed, resume(connection, *stored));
+    }
+    if (!is_resumed) HW_TRY(start_anew(connection));
+    const std::vector<TableId> tables = schemas_->captured_tables();
+    if (tables.empty() && !options_.reads_whole_binlog)
+      context_.log().warn("No table matches the include and exclude lists");
+    return options_.streams() ? check_binlog_filters(connection, tables) : TaskResult<>();
+  }
+
+  TaskResult<> poll(SourceBatch& batch) override {
+    if (std::exchange(owes_first_offset_, false)) return commit_offset(batch);
+    if (snapshot_) return poll_snapshot(batch);
+    if (!options_.streams()) {
+      batch.idle_time = Milliseconds::max();
+      return {};
+    }
+    if (!stream_) {
+      LogReader log(options_, context_);
+      if (const auto started = log.start(offset_.position, LogReader::Role::replica); !started)
+        return log.has_gap() ? on_later_gap(started.error()) : started;
+      HW_TRY(begin_stream(std::move(log)));
+    }
+    const TaskResult<> polled = poll_stream(batch);
+    return !polled && stream_->has_gap() ? on_later_gap(polled.error()) : polled;
+  }
+
+ private:
+  bool reads_rows() const { return options_.snapshot_mode != "no_data" && options_.snapshot_mode != "recovery"; }
+  bool may_repeat_snapshot() const { return options_.snapshot_mode == "when_needed"; }
+
+  static TaskResult<> on_gap(const TaskError& error) {
+    return fatal(error.text + ". Reset the connector's offsets, or set snapshot.mode=when_needed");
+  }
+  // The next task takes the snapshot.
+  TaskResult<> on_later_gap(const TaskError& error) const {
+    return may_repeat_snapshot() ? retriable(error.text) : on_gap(error);
+  }
+
+  TaskResult<std::optional<Offset>> stored_offset() const {
+    const Json json = context_.offset(partition_);
+    if (json.is_null()) return std::nullopt;
+    auto offset = Offset::from_json(json);
+    if (!offset) return fatal("The connector's offset cannot be read: " + offset.error().text);
+    // Debezium stores such an offset before its schema history is complete.
+    if (offset->is_in_snapshot && offset->history.empty()) return std::nullopt;
+    return std::move(*offset);
+  }
+
+  // False if the offset is given up. After a repeated snapshot, the stream still starts at the offset, so that no
+  // delete is missed.
+  TaskResult<bool> resume(mysql::Connection& connection, const Offset& stored) {
+    LogReader log(options_, context_);
+    if (const auto started = log.start(stored.position, LogReader::Role::replica); !started) {
+      if (!log.has_gap()) return std::unexpected(started.error());
+      if (!may_repeat_snapshot() && options_.snapshot_mode != "always" && !(stored.is_in_snapshot && reads_rows()))
+        return std::unexpected(on_gap(started.error()).error());
+      context_.log().warn("Taking a new snapshot, which does not show deleted rows. {}", started.error().text);
+      return false;
+    }
+    offset_ = stored;
+    HW_TRY(options_.snapshot_mode == "recovery" ? rebuild_history(connection) : schemas_->recover(offset_));
+    offset_.history = schemas_->history_head();
+    offset_.is_in_snapshot = reads_rows() && (stored.is_in_snapshot || options_.snapshot_mode == "always");
+    owes_first_offset_ = offset_.history != stored.history;
+    if (offset_.is_in_snapshot) {
+      HW_ASSIGN(View view, View::open(server_, options_, context_));
+      snapshot_.emplace(std::move(view), server_, options_, context_);
+    } else {
+      HW_TRY(begin_stream(std::move(log)));
+    }
+    return true;
+  }
+
+  // The mode may have been left on after an earlier recovery.
+  TaskResult<> rebuild_history(mysql::Connection& connection) {
+    const TaskResult<> rebuilt = schemas_->rebuild(connection, offset_.position);
+    if (rebuilt) context_.log().info("Rebuilt the schema history from the server's definitions");
+    return rebuilt || rebuilt.error().is_retriable() || !schemas_->recover(offset_) ? rebuilt : TaskResult<>();
+  }
+
+  TaskResult<> start_anew(mysql::Connection& connection) {
+    if (options_.snapshot_mode == "recovery")
+      return fatal("snapshot.mode=recovery needs an offset, and the connector has none; use initial or no_data");
+    offset_ = {.is_in_snapshot = !options_.reads_whole_binlog};
+    if (options_.reads_whole_binlog) {
+      HW_ASSIGN(const std::vector<Coordinates> files, list_log_files(connection));
+      offset_.position = {.at = {files.front().file}, .server = server_.identity};
+      HW_ASSIGN(const Definitions databases, read_definitions(connection, Scope::databases, options_));
+      HW_TRY(schemas_->reset(databases, offset_.position));
+    } else {
+      HW_ASSIGN(View view, reads_rows() ? View::open(server_, options_, context_)
+                                        : View::without_rows(server_, options_, context_));
+      offset_.position = view.position;
+      HW_TRY(schemas_->reset(view.definitions, offset_.position));
+      snapshot_.emplace(std::move(view), server_, options_, context_);
+    }
+    offset_.history = schemas_->history_head();
+    offset_.time = static_cast<std::uint32_t>(capture::wall_clock_us() / 1'000'000);
+    owes_first_offset_ = true;
+    return {};
+  }
+
+  TaskResult<> commit_offset(SourceBatch& batch) {
+    add_offset(batch, offset_);
+    batch.ends_transaction = true;
+    context_.request_commit();
+    return {};
+  }
+
+  TaskResult<> poll_snapshot(SourceBatch& batch) {
+    HW_ASSIGN(const bool is_complete, snapshot_->read(batch.records));
+    if (!is_complete) return {};
+    snapshot_.reset();
+    offset_.is_in_snapshot = false;
+    context_.log().info("The snapshot is complete");
+    return commit_offset(batch);
+  }
+
+  TaskResult<> begin_stream(LogReader log) {
+    if (log.server().identity != server_.identity) return retriable("The address leads to another server now");
+    const Position& position = offset_.position;
+    context_.log().info("Reading the binlog from {}",
+                        log.started_by_gtid() ? "the GTIDs " + position.gtids->text() : position.at.text());
+    stream_.emplace(std::move(log), offset_, *schemas_, options_, context_);
+    return {};
+  }
+
+  TaskResult<> poll_stream(SourceBatch& batch) {
+    HW_TRY(stream_->read(batch));
+    const Clock::time_point now = Clock::now();
+    Clock::time_point due = now + offset_interval;
+    if (batch.ends_transaction && !options_.heartbeat_topic.empty()) {
+      HW_TRY(beat(batch.records));
+      due = std::min(due, heartbeat_due_);
+    }
+    // Changes of other tables also move the offset, so that the server may purge their files. Within a transaction, an
+    // offset without records would open a Kafka transaction that nothing ends.
+    owes_offset_ = stream_->take_moved() || owes_offset_;
+    if (!batch.records.empty() || (owes_offset_ && batch.ends_transaction && now >= offset_due_)) {
+      add_offset(batch, stream_->offset());
+      owes_offset_ = false;
+      offset_due_ = batch.ends_transaction ? now + offset_interval : now;
+    }
+    if (owes_offset_) due = std::min(due, offset_due_);
+    if (batch.idle_socket >= 0) batch.idle_time = std::max(Milliseconds(0), std::chrono::ceil<Milliseconds>(due - now));
+    return {};
+  }
+
+  TaskResult<> beat(std::vector<Record>& records) {
+    if (Clock::now() < heartbeat_due_) return {};
+    if (!options_.heartbeat_query.empty()) {
+      if (!heartbeat_connection_ || heartbeat_connection_->is_closed()) {
+        HW_ASSIGN(heartbeat_connection_, open_database(options_, context_));
+      }
+      if (const auto done = heartbeat_connection_->execute(options_.heartbeat_query); !done)
+        return during("heartbeat.action.query", done.error());
+    }
+    records.push_back(capture::heartbeat_record(options_, capture::wall_clock_us() / 1000));
+    heartbeat_due_ = Clock::now() + options_.heartbeat_interval;
+    return {};
+  }
+
+  void add_offset(SourceBatch& batch, const Offset& offset) const {
+    batch.offsets.push_back({partition_, offset.to_json()});
+  }
+
+  TlsFiles tls_files_;
+  Options options_;
+  SourceContext& context_;
+  Json partition_;
+  Server server_;
+  std::optional<Schemas> schemas_;
+  Offset offset_;  // where the stream starts
+  bool owes_first_offset_ = false;
+  std::optional<Snapshot> snapshot_;  // at most one of these two exists
+  std::optional<ChangeStream> stream_;
+  bool owes_offset_ = false;
+  Clock::time_point offset_due_;
+  std::optional<mysql::Connection> heartbeat_connection_;
+  Clock::time_point heartbeat_due_;
+};
+
+}  // namespace
+
+TaskResult<std::unique_ptr<SourceTask>> start_source(const Config& config, SourceContext& context,
+                                                     std::string_view connector) {
+  auto source = std::make_unique<BinlogSource>(config, context, connector);
+  HW_TRY(source->start(config));
+  return source;
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,204 @@
+#include "services/connectors/mysql_source/table.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "services/connectors/mysql/quoting.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+using mysql_types::ColumnType;
+
+namespace field {
+enum : std::uint8_t { table = capture::source_field::first_own, server_id, gtid, file, pos, row, thread, query };
+}
+
+// The row_end of a current row: the last TIMESTAMP, which MariaDB 11.5 moved from 2038 to 2106.
+bool is_end_of_time(std::int64_t microseconds) {
+  return microseconds == INT32_MAX * 1'000'000LL + 999'999 || microseconds == UINT32_MAX * 1'000'000LL + 999'999;
+}
+
+Result<std::vector<std::size_t>> key_cells(const mysql_schema::Table& definition, const Options& options) {
+  std::vector<std::string> names;
+  for (const mysql_schema::Column& column : definition.columns) names.push_back(column.name);
+  HW_ASSIGN(std::vector<std::size_t> cells, options.key_cells(definition.id.to_string(), names));
+  if (!cells.empty()) return cells;
+  for (const std::string& name : definition.key)
+    if (const auto cell = definition.find(name)) cells.push_back(*cell);
+  return cells;
+}
+
+std::unexpected<Failure> in_column(std::string_view name, const Failure& error) {
+  return failure(fmt::format("the column {}: {}", printable(name), error.text));
+}
+
+}  // namespace
+
+SourceBlock::SourceBlock(const Options& options, const TableId& id) {
+  const Schema text = Schema(Type::string).optional();
+  schema_ = capture::source_schema(options.connector_name, {{"table", text},
+                                                            {"server_id", Type::int64},
+                                                            {"gtid", text},
+                                                            {"file", Type::string},
+                                                            {"pos", Type::int64},
+                                                            {"row", Type::int32},
+                                                            {"thread", Schema(Type::int64).optional()},
+                                                            {"query", text}});
+  constant_ = capture::source_block(schema_, options.connector_name, options.prefix, id.database);
+  if (!id.table.empty()) constant_.mutable_items()[field::table] = Value::string(id.table);
+}
+
+Value SourceBlock::at(const Origin& origin) const {
+  Value source = constant_;
+  const std::span<Value> fields = source.mutable_items();
+  capture::set_source_time(fields, origin.time_us);
+  fields[capture::source_field::snapshot] = origin.snapshot;
+  fields[field::server_id] = Value::int64(origin.server_id);
+  fields[field::gtid] = origin.gtid;
+  fields[field::file] = origin.file;
+  fields[field::pos] = Value::int64(static_cast<std::int64_t>(origin.position));
+  fields[field::row] = Value::int32(origin.row);
+  fields[field::thread] = origin.thread;
+  fields[field::query] = origin.query;
+  return source;
+}
+
+Table::Table(std::shared_ptr<const mysql_schema::Table> definition, capture::Table events, SourceBlock source,
+             const Options& options)
+    : options_(&options), definition_(std::move(definition)), events_(std::move(events)), source_(std::move(source)) {
+  for (std::size_t cell = 0; cell < definition_->columns.size(); ++cell)
+    if (events_.uses(cell)) used_cells_.push_back(cell);
+  if (!definition_->row_end.empty()) row_end_ = definition_->find(definition_->row_end);
+}
+
+Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
+                            const Logger& log) {
+  const std::string name = definition->id.to_string();
+  HW_ASSIGN(const std::vector<std::size_t> key, key_cells(*definition, options));
+  std::vector<std::optional<ColumnType>> types;
+  std::vector<capture::ColumnInfo> columns;
+  for (const mysql_schema::Column& column : definition->columns) {
+    const std::string full_name = name + "." + column.name;
+    const auto in_key = std::ranges::find(key, columns.size());
+    capture::ColumnInfo& info =
+        columns.emplace_back(capture::ColumnInfo{.name = column.name, .type_name = column.type_name});
+    if (in_key != key.end()) info.key_position = static_cast<int>(in_key - key.begin());
+    mysql_types::TypeOptions type_options = options.types;
+    type_options.is_key = info.key_position.has_value();
+    if (!options.boolean_columns.empty() && !options.boolean_columns.matches(full_name)) type_options.booleans = {};
+    auto type = ColumnType::make(column, type_options);
+    types.emplace_back();
+    if (!type && (type_options.is_key || options.columns.admits(full_name)))
+      return in_column(column.name, type.error());
+    if (!type) continue;
+    info.schema = options.describes(name, column.name, column.type_name)
+                      ? type->schema_with_source_type().with_parameter("__debezium.source.column.name", column.name)
+                      : type->schema();
+    info.is_plain = type->is_plain();
+    types.back() = std::move(*type);
+  }
+  SourceBlock source(options, definition->id);
+  HW_ASSIGN(capture::Table events, capture::Table::create(name, columns, source.schema(), options, log));
+  Table table(std::move(definition), std::move(events), std::move(source), options);
+  table.types_ = std::move(types);
+  return table;
+}
+
+Result<std::vector<mysql_binlog::ColumnFormat>> Table::formats_for(const mysql_binlog::TableMap& map) const {
+  using enum mysql_binlog::ColumnType;
+  if (!map.problem.empty()) return failure(map.problem);
+  const auto& columns = definition_->columns;
+  if (map.columns.size() < columns.size() || map.columns.size() > columns.size() + definition_->max_hidden_columns)
+    return failure(
+        fmt::format("the rows have {} columns, and the definition has {}", map.columns.size(), columns.size()));
+  std::vector<mysql_binlog::ColumnFormat> formats = map.columns;
+  for (std::size_t cell = 0; cell < columns.size(); ++cell) {
+    mysql_binlog::ColumnFormat& format = formats[cell];
+    if (map.has_names && definition_->find(format.name) != cell)
+      return in_column(columns[cell].name, {"the binlog calls it " + printable(format.name)});
+    if (format.type == old_time || format.type == old_datetime || format.type == old_timestamp)
+      format.scale = static_cast<std::uint8_t>(columns[cell].length.value_or(0));
+    if (!types_[cell]) continue;
+    if (const auto checked = types_[cell]->check(format); !checked)
+      return in_column(columns[cell].name, checked.error());
+  }
+  return formats;
+}
+
+Result<void> Table::check_image(Cells row) const {
+  if (row.empty()) return {};
+  for (const std::size_t cell : used_cells_)
+    if (std::holds_alternative<mysql_binlog::Absent>(row[cell]))
+      return failure("the row lacks the column " + printable(definition_->columns[cell].name));
+  return {};
+}
+
+bool Table::is_history_row(Cells cells) const {
+  if (!row_end_ || cells.empty()) return false;
+  const mysql_binlog::Cell& end = cells[*row_end_];
+  if (const auto* time = std::get_if<mysql_binlog::Timestamp>(&end)) return !is_end_of_time(time->microseconds);
+  const auto* transaction = std::get_if<mysql_binlog::Integer>(&end);
+  return transaction != nullptr && transaction->as_unsigned != UINT64_MAX;
+}
+
+Result<capture::Row> Table::read_row(Cells cells) const {
+  if (cells.empty()) return {};
+  return events_.read_row([&](const capture::Column& column) -> Result<Value> {
+    Result<Value> value = types_[column.cell]->from_binlog(cells[column.cell]);
+    if (!value) return in_column(column.name, value.error());
+    return value;
+  });
+}
+
+Result<void> Table::append_change(Cells before, Cells after, const Origin& origin, std::vector<Record>& records) const {
+  // Like a query, events show only the current rows of a system-versioned table.
+  if (is_history_row(before)) before = {};
+  if (is_history_row(after)) after = {};
+  if (before.empty() && after.empty()) return {};
+  capture::Change change{.operation = before.empty() ? 'c' : after.empty() ? 'd' : 'u'};
+  if (options_->skips(change.operation)) return {};
+  HW_ASSIGN(change.before, read_row(before));
+  HW_ASSIGN(change.after, read_row(after));
+  events_.append_events(std::move(change), source_.at(origin), origin.now_us, records);
+  return {};
+}
+
+void Table::append_truncate(const Origin& origin, std::vector<Record>& records) const {
+  events_.append_events({.operation = 't'}, source_.at(origin), origin.now_us, records);
+}
+
+std::string Table::select_list() const {
+  std::string list;
+  for (std::size_t cell = 0; cell < types_.size(); ++cell) {
+    if (cell > 0) list += ", ";
+    list += std::ranges::binary_search(used_cells_, cell)
+                ? types_[cell]->select_expression(mysql::quote_name(definition_->columns[cell].name))
+                : "NULL";
+  }
+  return list;
+}
+
+Result<void> Table::append_read(std::span<const mysql::TextCell> cells, const Origin& origin,
+                                std::vector<Record>& records) const {
+  if (cells.size() < types_.size()) return failure("the row does not have the table's columns");
+  const auto read = [&](const capture::Column& column) -> Result<Value> {
+    if (!cells[column.cell] && column.field.schema.is_optional()) return Value();
+    Result<Value> value = types_[column.cell]->from_text(cells[column.cell]);
+    if (!value) return in_column(column.name, value.error());
+    return value;
+  };
+  capture::Change change;
+  HW_ASSIGN(change.after, events_.read_row(read));
+  events_.append_events(std::move(change), source_.at(origin), origin.now_us, records);
+  return {};
+}
+
+void Table::make_optional(std::size_t cell) {
+  events_.admit_nulls([&](std::size_t required) { return required == cell; });
+}
+
+}  // namespace highwater::connect::mysql_source

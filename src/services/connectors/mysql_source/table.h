@@ -1,0 +1,87 @@
+// A table with one definition: its rows from the binlog or from a query as records in Debezium's envelope.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/capture/table.h"
+#include "services/connectors/mysql_source/options.h"
+
+namespace highwater::connect::mysql_source {
+
+// Where a change happened: the part of the source block that is not the table's.
+struct Origin {
+  std::int64_t time_us = 0;
+  std::int64_t now_us = 0;
+  Value snapshot;  // null for a change from the binlog
+  std::uint32_t server_id = 0;
+  Value gtid;
+  Value file = Value::string("");
+  std::uint64_t position = 0;
+  std::int32_t row = 0;
+  Value thread;
+  Value query;
+};
+
+// The source blocks of one table, or of a database if `table` is empty.
+class SourceBlock {
+ public:
+  SourceBlock(const Options& options, const TableId& id);
+  const Schema& schema() const { return schema_; }
+  Value at(const Origin& origin) const;
+
+ private:
+  Schema schema_;
+  Value constant_;
+};
+
+class Table {
+ public:
+  using Cells = std::span<const mysql_binlog::Cell>;
+
+  // The options must outlive the table.
+  static Result<Table> create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
+                              const Logger& log);
+
+  const mysql_schema::Table& definition() const { return *definition_; }
+  const std::string& full_name() const { return events_.full_name(); }
+  const capture::Table& events() const { return events_; }
+
+  // The formats to read the map's rows with. Fails if they cannot be rows of this definition.
+  Result<std::vector<mysql_binlog::ColumnFormat>> formats_for(const mysql_binlog::TableMap& map) const;
+  // Fails if events need a column that the row image leaves out.
+  Result<void> check_image(Cells row) const;
+  // `before` is empty for an insert and `after` for a delete. Applies skipped.operations. An error appends nothing.
+  Result<void> append_change(Cells before, Cells after, const Origin& origin, std::vector<Record>& records) const;
+  void append_truncate(const Origin& origin, std::vector<Record>& records) const;
+
+  // One expression for each column, which is NULL for those that events do not need.
+  std::string select_list() const;
+  // From the first cells of a row of that query. An error appends nothing.
+  Result<void> append_read(std::span<const mysql::TextCell> cells, const Origin& origin,
+                           std::vector<Record>& records) const;
+  // For a column that a query lacks.
+  void make_optional(std::size_t cell);
+
+ private:
+  Table(std::shared_ptr<const mysql_schema::Table> definition, capture::Table events, SourceBlock source,
+        const Options& options);
+
+  Result<capture::Row> read_row(Cells cells) const;
+  bool is_history_row(Cells cells) const;
+
+  const Options* options_;
+  std::shared_ptr<const mysql_schema::Table> definition_;
+  capture::Table events_;
+  SourceBlock source_;
+  std::vector<std::optional<mysql_types::ColumnType>> types_;  // of each column that events can need
+  std::vector<std::size_t> used_cells_;
+  std::optional<std::size_t> row_end_;  // the cell, in a system-versioned table
+};
+
+}  // namespace highwater::connect::mysql_source

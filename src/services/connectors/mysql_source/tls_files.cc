@@ -1,0 +1,45 @@
+#include "services/connectors/mysql_source/tls_files.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "foundation/base/try.h"
+#include "io/tls/client_pem.h"
+
+namespace highwater::connect::mysql_source {
+
+TlsFiles::~TlsFiles() {
+  for (const int descriptor : descriptors_) ::close(descriptor);
+}
+
+TaskResult<> TlsFiles::load(const Config& config, const TaskContext& context, mysql::Settings& settings) {
+  Properties stores;
+  for (const std::string key : {"database.ssl.keystore", "database.ssl.truststore"}) {
+    if (config.text(key).empty()) continue;
+    const auto path = context.files().resolve(config.text(key));
+    if (!path) return fatal(path.error().text);
+    stores[key + ".location"] = *path;
+    if (config.has(key + ".password")) stores[key + ".password"] = config.text(key + ".password");
+  }
+  if (stores.empty()) return {};
+  const auto pem = io::tls::load_client_pem(io::tls::Settings(stores, "database."));
+  if (!pem) return fatal(pem.error().text);
+  HW_ASSIGN(settings.ca_file, add(pem->trusted));
+  HW_ASSIGN(settings.certificate_file, add(pem->certificate));
+  HW_ASSIGN(settings.key_file, add(pem->key));
+  return {};
+}
+
+TaskResult<std::string> TlsFiles::add(std::string_view content) {
+  if (content.empty()) return "";
+  const int descriptor = ::memfd_create("pem", MFD_CLOEXEC);
+  if (descriptor >= 0) descriptors_.push_back(descriptor);
+  if (descriptor < 0 || ::write(descriptor, content.data(), content.size()) != std::ssize(content))
+    return retriable(std::string("Cannot keep the TLS stores in memory: ") + std::strerror(errno));
+  return "/proc/self/fd/" + std::to_string(descriptor);
+}
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,26 @@
+// A transaction that sees the database at a position of the binlog, and the definitions there. The stream from that
+// position has every commit that the transaction does not see. Only on MySQL without any lock can it also have some
+// that the transaction sees.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "services/connectors/mysql_source/definitions.h"
+
+namespace highwater::connect::mysql_source {
+
+struct View {
+  // Until the view ends, DDL waits for the tables that a snapshot reads.
+  static TaskResult<View> open(const Server& server, const Options& options, const TaskContext& context);
+  // Takes no locks, and starts no transaction.
+  static TaskResult<View> without_rows(const Server& server, const Options& options, const TaskContext& context);
+
+  mysql::Connection connection;
+  std::optional<mysql::Connection> lock = {};  // holds the read lock of snapshot.locking.mode=extended
+  Position position = {};
+  Definitions definitions = {};
+  std::vector<TableId> tables = {};  // that the snapshot reads
+};
+
+}  // namespace highwater::connect::mysql_source
