@@ -217,6 +217,7 @@ class Owners(unittest.TestCase):
                 (changes | routed | {"database.password": "p", "transforms.r.replacement": "$1"}, 403, "topic <any>"), (changes, 400, "database.password"),
                 (changes | {"database.password": "p", "heartbeat.interval.ms": 1}, 403, "WRITE on topic __debezium-heartbeat.a.db"),
                 (changes | {"database.password": "p", "signal.enabled.channels": "kafka", "signal.kafka.topic": "b.in"}, 403, "READ on topic b.in"),
+                (changes | {"connector.class": "MySqlConnector", "database.password": "p", "schema.history.internal.kafka.topic": "b.in"}, 403, "on topic b.in"),
                 (source | {"file": f"{self.platform.folder}/secrets"}, 400, "restricted.path"), (source | {"file": f"{self.files}/a.c/../b.c/out"}, 400, "restricted.path"),
                 (sink | {"topics": f"a.${{file:{self.platform.folder}/secrets:password}}"}, 400, "config providers"),
                 (sink | {"consumer.override.bootstrap.servers": self.platform.bootstrap}, 400, "cannot set it"),

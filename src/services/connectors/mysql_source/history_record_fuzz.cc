@@ -1,0 +1,43 @@
+// Input: an offset, then records of the schema history, one on each line.
+#include <ranges>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "foundation/base/check.h"
+#include "services/connectors/mysql_source/history_record.h"
+#include "tests/fuzz/target.h"
+
+namespace highwater::fuzz {
+
+void run(ByteView input) {
+  using namespace connect::mysql_source;
+  const std::string_view text = as_text(input);
+  const auto offset = Offset::from_json(Json::parse(text.substr(0, text.find('\n'))).value_or(Json()));
+  if (!offset) return;
+  HW_CHECK(Offset::from_json(offset->to_json()).has_value());
+  HistoryChain chain(*offset);
+  std::int64_t count = 0;
+  for (const auto part : std::views::split(text, '\n')) {
+    const std::string_view line(part);
+    if (const auto record = HistoryRecord::parse(line)) chain.add(count++, history_id(line), *record);
+  }
+  if (const auto selection = chain.select()) HW_CHECK(std::ssize(selection->numbers) <= count);
+}
+
+std::vector<Input> seeds() {
+  using namespace connect::mysql_source;
+  const std::string own = HistoryRecord{.position = {.at = {"b.1", 4}}, .ddl = "DROP TABLE t"}.text(1, Json::array());
+  const std::string records =
+      "\n" + own + "\n" + R"({"source":{},"position":{"file":"b.1","pos":9,"gtids":"0-1-2"},"ddl":"a"})";
+  std::vector<Input> all;
+  for (const std::string& offset :
+       {std::string(R"({"gtids":"0-1-3","snapshot":true})"),
+        Offset{.position = {.at = {"b.1", 9}}, .history = history_id_text(history_id(own))}.to_json().dump()}) {
+    const std::string text = offset + records;
+    all.emplace_back(text.begin(), text.end());
+  }
+  return all;
+}
+
+}  // namespace highwater::fuzz

@@ -1,0 +1,128 @@
+"""The events of the MySQL source, its snapshots and its keys."""
+
+import json
+import re
+import unittest
+from pathlib import Path
+
+from harness import BINARY
+
+from mysql_capture import IS_MARIADB, CaptureTest, numbers
+from postgres import PASSWORD
+
+PAGE = (Path(__file__).parents[2] / "docs/connectors-mysql.md").read_text(encoding="utf-8")
+
+
+class Capture(CaptureTest):
+    binary = BINARY
+
+    def test_the_documented_user_and_connector_capture_a_table(self):
+        self.database.sql("CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1);" + re.search(r"(?s)```sql\n(.*?);\n```", PAGE)[1])
+        example = json.loads(re.search(r"(?s)```json\n(.*?)```", PAGE)[1])
+        example["config"] |= {"database.hostname": "127.0.0.1", "database.port": str(self.database.port)}
+        done = self.platform.command("connector", "create", "-", "--url", self.lab.worker.url, input=json.dumps(example))
+        self.lab.names.append(example["name"])
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.records("store.shop.orders", 1)
+        self.database.sql("INSERT INTO orders VALUES (2)")
+        self.assertEqual([event["source"]["connector"] for _, event in self.records("store.shop.orders", 2)], ["mysql"] * 2)
+
+    def test_a_snapshot_and_changes_have_debeziums_envelope(self):
+        self.database.sql("CREATE TABLE basic (id int PRIMARY KEY, name varchar(9)); INSERT INTO basic VALUES (1, 'a'), (2, 'b')")
+        start = self.database.position()
+        self.stream("basic", config={"include.query": "true", "skipped.operations": "none"})
+        self.database.sql(f"""SET {"binlog_annotate_row_events" if IS_MARIADB else "binlog_rows_query_log_events"} = ON;
+                              UPDATE basic SET name = 'ü'; UPDATE basic SET id = 3 WHERE id = 2; TRUNCATE basic""")
+        records = self.records("basic.shop.basic", 8)
+        self.assertEqual([(key and key["id"], event and event["op"]) for key, event in records],
+                         [(1, "r"), (2, "r"), (1, "u"), (2, "u"), (2, "d"), (2, None), (3, "c"), (None, "t")])
+        first, last, _, update = (event for _, event in records[:4])
+        self.assertEqual([(event["source"]["snapshot"], event["source"]["file"], event["source"]["pos"]) for event in (first, last)],
+                         [("first", *start), ("last", *start)])
+        self.assertEqual((update["before"], update["after"]), ({"id": 2, "name": "b"}, {"id": 2, "name": "ü"}))
+        source = update["source"]
+        self.assertEqual([source[name] for name in ("name", "db", "table", "server_id", "row", "snapshot", "query")],
+                         ["basic", "shop", "basic", 1, 1, "false", "UPDATE basic SET name = 'ü'"])
+        self.assertIn("Update_rows", self.database.sql(f"SHOW BINLOG EVENTS IN '{source['file']}' FROM {source['pos']} LIMIT 1")[0][2])
+
+    def test_transactions_have_bounds_and_heartbeats_run_their_query(self):
+        self.database.sql("CREATE TABLE bounds (id int PRIMARY KEY); CREATE TABLE beats (n int)")
+        self.stream("bounds", config={"provide.transaction.metadata": "true", "heartbeat.interval.ms": 100,
+                                      "heartbeat.action.query": "INSERT INTO shop.beats VALUES (1)"})
+        self.database.sql("BEGIN; INSERT INTO bounds VALUES (1); INSERT INTO bounds VALUES (2); COMMIT")
+        begin, end = (value for _, value in self.records("bounds.transaction", 2))
+        self.assertEqual((begin["status"], end["event_count"], end["data_collections"]), ("BEGIN", 2, [{"data_collection": "shop.bounds", "event_count": 2}]))
+        self.assertEqual([(event["transaction"]["id"], event["transaction"]["total_order"]) for event in self.events("bounds", 2)], [(end["id"], 1), (end["id"], 2)])
+        self.records("__debezium-heartbeat.bounds", 2)
+        self.assertGreaterEqual(self.database.value("SELECT count(*) FROM beats"), 2)
+
+    def test_snapshot_modes_choose_between_rows_and_changes(self):
+        self.database.sql("CREATE TABLE modes (id int PRIMARY KEY); INSERT INTO modes VALUES (1)")
+        expected = {"initial_only": "r", "schema_only": "c", "never": "cc", "always": "rc"}
+        for mode in expected:
+            self.stream(mode, "shop.modes", {"snapshot.mode": mode})
+        self.database.sql("INSERT INTO modes VALUES (2)")
+        for mode, operations in reversed(expected.items()):
+            self.assertEqual("".join(operation for operation, _ in self.rows(mode, len(operations), "modes")), operations, mode)
+        self.stop("always")
+        self.database.sql("DELETE FROM modes WHERE id = 1; ALTER TABLE modes ADD n int")
+        self.resume("always")
+        self.assertEqual(self.rows("always", 5, "modes")[2:], [("r", {"id": 2, "n": None}), ("d", None)])
+
+    def test_a_snapshot_takes_a_query_and_older_keys(self):
+        self.database.sql("CREATE TABLE chosen (id int PRIMARY KEY, big text NOT NULL, flag tinyint(1), card text); INSERT INTO chosen VALUES (1, '', 0, ''), (2, '', 1, '')")
+        self.capture("chosen", config={
+            "topic.prefix": None, "database.server.name": "chosen", "table.include.list": None, "table.whitelist": "shop.chosen", "database.whitelist": "shop",
+            "column.blacklist": "shop.chosen.card", "database.history.kafka.topic": "older", "database.history.kafka.bootstrap.servers": "unused",
+            "converters": "boolean", "boolean.type": "io.debezium.connector.binlog.converters.TinyIntOneToBooleanConverter",
+            "snapshot.select.statement.overrides": "shop.chosen", "snapshot.select.statement.overrides.shop.chosen": "SELECT flag, id FROM chosen WHERE id > 1;"})
+        self.assertEqual(json.dumps(self.rows("chosen", 1)), '[["r", {"id": 2, "big": null, "flag": true}]]')
+        self.assertEqual(self.records("older", 1)[0][1]["source"], {"server": "chosen"})
+
+    def test_no_commit_is_missed_however_the_snapshot_locks(self):
+        self.database.sql(f"""CREATE TABLE busy (id int PRIMARY KEY); INSERT INTO busy SELECT n FROM {numbers(2000)};
+                              CREATE USER unlocked IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO unlocked;
+                              CREATE USER locker IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO locker""")
+        configs = {"minimal": {}, "none": {"snapshot.locking.mode": "none"}, "extended": {"snapshot.locking.mode": "extended", "database.user": "locker"},
+                   "unlocked": {"database.user": "unlocked"}, "locker": {"database.user": "locker"}}
+        last = 2000
+        with self.database.session() as session:
+            for name, config in configs.items():
+                self.capture(name, "shop.busy", config)
+
+                def write(name=name):
+                    nonlocal last
+                    session.sql("".join(f"INSERT INTO busy VALUES ({last + n});" for n in range(1, 21)))
+                    last += 20
+                    return (offset := self.offset(name)) and "snapshot" not in offset
+
+                self.lab.wait(f"the snapshot of {name}", write, interval=0)
+        self.database.sql("INSERT INTO busy VALUES (0)")
+        for name in configs:
+            ids = self.lab.wait(f"the last row of {name}", lambda name=name: (ids := [row["id"] for _, row in self.rows(name, 1, "busy")])[-1] == 0 and ids)
+            is_exact = IS_MARIADB or name not in ("none", "unlocked")
+            self.assertEqual(sorted(ids if is_exact else set(ids)), list(range(last + 1)), name)
+
+    def test_a_table_without_transactions_and_one_with_versions_are_captured(self):
+        self.database.sql("CREATE TABLE plain (id int PRIMARY KEY) ENGINE = MyISAM; INSERT INTO plain VALUES (1)")
+        self.stream("plain", "shop.plain,shop.versions")
+        self.database.sql("BEGIN; INSERT INTO plain VALUES (2); ROLLBACK")
+        self.assertEqual(self.ids("plain", 2), [1, 2])
+        self.wait_for_log("shop.plain has no transactions")
+        if IS_MARIADB:
+            self.database.sql("""CREATE TABLE versions (id int PRIMARY KEY, n int) WITH SYSTEM VERSIONING; INSERT INTO versions VALUES (1, 1);
+                                 UPDATE versions SET n = 2; DELETE FROM versions; DELETE HISTORY FROM versions; INSERT INTO versions VALUES (2, 1)""")
+            self.assertEqual([operation for operation, _ in self.rows("plain", 5, "versions")], ["c", "u", "d", "c"])
+
+    def test_wrong_and_unsupported_keys_are_refused(self):
+        config = self.database.source("keys", "shop.t")
+        self.assertEqual(self.lab.errors(config), {})
+        for key, value in [("database.hostname", "/var/run/mysqld.sock"), ("database.server.id", 0), ("database.ssl.truststore", "/etc/hostname"),
+                           ("database.useSSL", "true"), ("gtid.source.excludes", "a"), ("converters", "own"), ("snapshot.mode", "custom"),
+                           ("time.precision.mode", "adaptive"), ("schema.history.internal.kafka.topic", "keys"), ("database.include.list", "("),
+                           ("driver.allowLoadLocalInfile", "true"), ("database.pasword", "x")]:
+            self.assertEqual(list(self.lab.errors(config | {key: value})), [key])
+
+
+if __name__ == "__main__":
+    unittest.main()

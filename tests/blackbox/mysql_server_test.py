@@ -1,0 +1,153 @@
+"""The MySQL source and servers that are restarted, replaced, reset or set up wrongly."""
+
+import os
+import shutil
+import signal
+import unittest
+
+from harness import BINARY
+
+from certificates import RSA, Authority
+from mysql import MySql
+from mysql_capture import IS_MARIADB, CaptureTest
+from postgres import PASSWORD, USER
+
+RESET = "RESET MASTER" if IS_MARIADB else "RESET BINARY LOGS AND GTIDS"
+REPLICA = "SLAVE" if IS_MARIADB else "REPLICA"
+
+
+class Servers(CaptureTest):
+    binary = BINARY
+    gtids = True
+
+    def follow(self, name, **options):
+        """Returns when the stream has delivered the row 1."""
+        (options.get("server") or self.database).sql(f"CREATE TABLE {name} (id int PRIMARY KEY, n int)")
+        self.stream(name, **options)
+        (options.get("server") or self.database).sql(f"INSERT INTO {name} VALUES (1, 0)")
+        self.rows(name, 1)
+
+    def purge(self):
+        self.database.sql("FLUSH BINARY LOGS")
+        newest = self.database.position()[0]
+        self.lab.wait("the purge", lambda: len(self.database.sql(f"PURGE BINARY LOGS TO '{newest}'; SHOW BINARY LOGS")) == 1)
+
+    def test_the_stream_continues_after_lost_connections_a_crash_and_silence(self):
+        self.follow("outage", config={"highwater.silence.timeout.ms": 600})
+        self.database.kill_sessions()
+        self.database.sql("INSERT INTO outage VALUES (2, 0)")
+        self.rows("outage", 2)
+        self.database.server.send(signal.SIGSTOP)
+        try:
+            self.lab.wait_for_trouble("outage", "Reading the binlog after")
+        finally:
+            self.database.kill()
+            self.database.start()
+        self.database.sql("INSERT INTO outage VALUES (3, 0)")
+        self.assertEqual(self.ids("outage", 3), [1, 2, 3])
+
+    def test_a_purged_binlog_fails_the_task_only_if_it_had_further_transactions(self):
+        self.follow("purged")
+        self.stop("purged")
+        self.purge()
+        self.database.sql("INSERT INTO purged VALUES (2, 0)")
+        self.resume("purged")
+        self.assertEqual(self.ids("purged", 2), [1, 2])
+        self.stop("purged")
+        self.database.sql("INSERT INTO purged VALUES (3, 0)")
+        self.purge()
+        self.resume("purged")
+        self.fails("purged", "was purged", "snapshot.mode=when_needed")
+        self.capture("purged", config={"snapshot.mode": "when_needed"})
+        self.assertEqual(self.ids("purged", 5), [1, 2, 1, 2, 3])
+
+    def test_a_binlog_that_was_reset_fails_the_task_even_after_it_has_grown(self):
+        self.database.sql(RESET)
+        self.follow("reset")
+        self.remove("reset")
+        self.database.sql(RESET)
+        self.capture("reset")
+        self.fails("reset", "beyond the end of the server's binlog")
+        # The same statements give the same positions and GTIDs.
+        self.database.sql(f"DROP TABLE reset; {RESET}")
+        self.database.sql("CREATE TABLE reset (id int PRIMARY KEY, n int)")
+        self.database.sql("INSERT INTO reset VALUES (7, 0); INSERT INTO reset VALUES (8, 0)")
+        self.capture("reset")
+        self.fails("reset", "is not the one that the connector has read")
+
+    def test_an_xa_commit_whose_rows_were_purged_fails_the_task(self):
+        self.database.sql("CREATE TABLE xa (id int PRIMARY KEY)")
+        with self.database.session() as session:
+            session.sql("XA START 'x'; INSERT INTO xa VALUES (1); XA END 'x'; XA PREPARE 'x'")
+            self.purge()
+            self.stream("xa")
+            session.sql("XA COMMIT 'x'")
+        self.fails("xa", "The XA transaction X'78'", "purged")
+
+    def test_the_stream_continues_on_a_replica_but_on_no_other_server(self):
+        primary = self.enterContext(MySql(gtids=True, server_id=5))
+        replica = self.enterContext(MySql(gtids=True, server_id=6, options=["--log-slave-updates"]))
+        replica.sql(f"FLUSH BINARY LOGS; CHANGE MASTER TO master_host = '127.0.0.1', master_port = {primary.port}, master_user = '{USER}', "
+                    f"master_password = '{PASSWORD}', master_use_gtid = slave_pos" if IS_MARIADB else
+                    f"FLUSH BINARY LOGS; CHANGE REPLICATION SOURCE TO source_host = '127.0.0.1', source_port = {primary.port}, source_user = '{USER}', "
+                    f"source_password = '{PASSWORD}', source_auto_position = 1, source_ssl = 1")
+        self.follow("moved", server=primary)
+        self.remove("moved")
+        for server in (replica, self.database):
+            self.capture("moved", server=server)
+            self.fails("moved", "the server" if server is self.database else "does not have the transactions", "snapshot.mode=when_needed")
+        primary.sql("ALTER TABLE moved DROP n; INSERT INTO moved VALUES (2)")
+        replica.sql(f"START {REPLICA}")
+        self.lab.wait("the replica", lambda: replica.rows("SELECT id FROM moved WHERE id = 2"))
+        primary.kill()
+        self.capture("moved", server=replica)
+        replica.sql(f"STOP {REPLICA}; INSERT INTO moved VALUES (3)")
+        self.rows("moved", 3)
+        self.stop("moved")
+        self.resume("moved")
+        replica.sql("INSERT INTO moved VALUES (4)")
+        self.assertEqual([row for _, row in self.rows("moved", 4)], [{"id": 1, "n": 0}, {"id": 2}, {"id": 3}, {"id": 4}])
+
+    def test_changes_without_their_whole_rows_fail_the_task(self):
+        self.database.sql("CREATE TABLE other (n int)")
+        for name, setting, words in (("statement", "binlog_format = 'STATEMENT'", "as a statement"), ("minimal", "binlog_row_image = 'MINIMAL'", "lacks the column")):
+            self.follow(name, config={"errors.tolerance": "all"})
+            self.database.sql(f"SET {setting}; INSERT INTO other VALUES (1)")
+            self.database.sql(f"INSERT INTO {name} VALUES (2, 0)")
+            self.rows(name, 2)
+            self.database.sql(f"SET {setting}; UPDATE {name} SET n = 1")
+            self.fails(name, f"shop.{name} at binlog.", words, setting.split()[0])
+
+    def test_wrong_settings_and_missing_rights_fail_the_start(self):
+        for setting, wrong, right in (("binlog_format", "MIXED", "ROW"), ("binlog_row_image", "NOBLOB", "FULL")):
+            self.database.sql(f"SET GLOBAL {setting} = '{wrong}'")
+            try:
+                self.capture("wrong")
+                self.fails("wrong", f"{setting}={wrong}", f"{setting}={right}")
+            finally:
+                self.database.sql(f"SET GLOBAL {setting} = '{right}'")
+        self.database.sql(f"CREATE USER reader IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, REPLICATION CLIENT ON *.* TO reader")
+        for config, words in (({"database.user": "reader"}, "REPLICATION SLAVE"), ({"database.password": "other"}, "Access denied"),
+                              ({"snapshot.mode": "recovery"}, "needs an offset")):
+            self.capture("wrong", config=config)
+            self.fails("wrong", words)
+
+    def test_tls_verifies_the_server_and_a_filtered_binlog_is_refused(self):
+        authority, stranger = (Authority(os.path.join(self.platform.folder, name), RSA) for name in ("authority", "stranger"))
+        server = self.enterContext(MySql())
+        identity, trusted = (shutil.copy(path, server.folder) for path in (authority.issue("/CN=localhost"), authority.certificate))
+        os.chmod(identity, 0o644)
+        server.sql(f"ALTER USER {USER} REQUIRE X509; CREATE DATABASE ignored; CREATE TABLE ignored.t (n int)")
+        server.stop()
+        server.options += [f"--ssl-cert={identity}", f"--ssl-key={identity}", f"--ssl-ca={trusted}", "--binlog-ignore-db=ignored"]
+        server.start()
+        tls = {"database.ssl.mode": "verify_identity", "database.ssl.truststore": authority.certificate, "database.ssl.keystore": authority.issue("/CN=client")}
+        self.follow("secure", config=tls, server=server)
+        self.capture("ignored", "ignored.t", tls, server)
+        self.fails("ignored", "binlog-ignore-db", "ignored.t")
+        self.capture("untrusted", "shop.secure", tls | {"database.ssl.truststore": stranger.certificate}, server)
+        self.fails("untrusted", "certificate")
+
+
+if __name__ == "__main__":
+    unittest.main()
