@@ -18,7 +18,8 @@ std::vector<ConfigKey> hdfs_keys() {
       {"format.class", string, "io.confluent.connect.hdfs.avro.AvroFormat", "The format of the files.",
        "io.confluent.connect.hdfs.avro.AvroFormat,io.confluent.connect.hdfs.json.JsonFormat,"
        "io.confluent.connect.hdfs.string.StringFormat,io.confluent.connect.hdfs3.avro.AvroFormat,"
-       "io.confluent.connect.hdfs3.json.JsonFormat,io.confluent.connect.hdfs3.string.StringFormat"},
+       "io.confluent.connect.hdfs3.json.JsonFormat,io.confluent.connect.hdfs3.string.StringFormat,"
+       "io.confluent.connect.hdfs.parquet.ParquetFormat,io.confluent.connect.hdfs3.parquet.ParquetFormat"},
       refused_key("hdfs.authentication.kerberos", "Use a gateway that takes hdfs.user.name or a client certificate.",
                   "false"),
       refused_key("topic.capture.groups.regex", "Use RegexRouter to choose the directory below topics.dir."),

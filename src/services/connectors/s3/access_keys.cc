@@ -80,7 +80,7 @@ std::vector<ConfigKey> with_access_keys(const std::vector<ConfigKey>& others) {
   std::vector<ConfigKey> keys = {
       {"s3.bucket.name", string, required, "The bucket, which must exist."},
       {"s3.region", string, "us-west-2", "The bucket's region."},
-      {"store.url", string, unset, "The endpoint of a store other than Amazon's."},
+      {"store.url", string, unset, "The endpoint of a store other than Amazon's, or file:///DIRECTORY."},
       {"s3.path.style.access.enabled", boolean, "true", "Put the bucket in the path instead of the host name."},
       {"aws.access.key.id", string, unset, "By default the worker's AWS credentials apply."},
       {"aws.secret.access.key", password, unset, "The secret of aws.access.key.id."},
@@ -118,10 +118,24 @@ void validate_access(Config& config) {
         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_") != std::string::npos)
       config.reject(key, "may contain only lower-case letters, digits, dots and hyphens");
   }
+  if (const auto directory = local_bucket(config)) {
+    if (!directory->starts_with('/')) config.reject("store.url", "a directory is written as file:///absolute/path");
+    for (const char* key : {"s3.ssea.name", "s3.sse.kms.key.id", "s3.sse.customer.key", "s3.acl.canned"})
+      if (!config.text(key).empty()) config.reject(key, "a local directory has no encryption and no ACLs");
+    return;
+  }
   for (const char* key : {"store.url", "highwater.sts.url", "s3.proxy.url"})
     if (!config.text(key).empty()) web::validate_url(config, key, config.text(key));
   validate_credentials(config);
   validate_encryption(config);
+}
+
+std::optional<std::string> local_bucket(const Config& config) {
+  constexpr std::string_view scheme = "file://";
+  const std::string& url = config.text("store.url");
+  if (!url.starts_with(scheme)) return std::nullopt;
+  if (url.size() == scheme.size()) return "";
+  return url.substr(scheme.size()) + "/" + config.text("s3.bucket.name");
 }
 
 Result<object_store::S3Options> access_options(const Config& config) {

@@ -1,6 +1,8 @@
 // The keys of Confluent's S3 sink that say where the bucket is and how to use it.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "object_store/s3.h"
@@ -10,6 +12,8 @@ namespace highwater::connect::s3 {
 
 std::vector<ConfigKey> with_access_keys(const std::vector<ConfigKey>& others);
 void validate_access(Config& config);
+// With store.url=file:///DIRECTORY, the bucket is a directory in that one.
+std::optional<std::string> local_bucket(const Config& config);
 Result<object_store::S3Options> access_options(const Config& config);
 
 }  // namespace highwater::connect::s3

@@ -3,6 +3,7 @@
 #include <type_traits>
 
 #include "foundation/base/try.h"
+#include "object_store/directory.h"
 #include "services/connectors/s3/access_keys.h"
 
 namespace highwater::connect::s3 {
@@ -16,8 +17,9 @@ static_assert(storage::Store::page_names == object_store::Store::page_keys);
 
 class Bucket final : public storage::Store {
  public:
-  Bucket(std::unique_ptr<object_store::Store> objects, TaskContext& context)
-      : objects_(std::move(objects)), context_(context) {}
+  // `directory` is empty for S3.
+  Bucket(std::unique_ptr<object_store::Store> objects, TaskContext& context, std::string directory)
+      : objects_(std::move(objects)), context_(context), directory_(std::move(directory)) {}
 
   TaskResult<> append(Upload& upload, std::string_view bytes, const std::string& /*staging*/) override {
     if (upload.id.empty()) {
@@ -31,6 +33,7 @@ class Bucket final : public storage::Store {
   }
 
   TaskResult<bool> publish(const Upload& upload) override {
+    HW_TRY(check_allowed(upload.path));
     return repeat([&] { return objects_->complete_upload(upload.path, upload.id, upload.parts); });
   }
 
@@ -45,14 +48,17 @@ class Bucket final : public storage::Store {
   TaskResult<> remove_staging(const std::string& /*staging*/) override { return {}; }
 
   TaskResult<bool> create(const std::string& path, std::string_view bytes, const std::string& /*staging*/) override {
+    HW_TRY(check_allowed(path));
     return repeat([&] { return objects_->create(path, bytes); });
   }
 
   TaskResult<std::optional<std::string>> read(const std::string& path) override {
+    HW_TRY(check_allowed(path));
     return repeat([&] { return objects_->get(path, std::nullopt); });
   }
 
   TaskResult<> remove(const std::string& path) override {
+    HW_TRY(check_allowed(path));
     return repeat([&]() -> StoreResult<> {
       auto removed = objects_->remove(path);
       if (removed || removed.error().kind != Error::Kind::denied) return removed;
@@ -71,6 +77,13 @@ class Bucket final : public storage::Store {
   }
 
  private:
+  // A symbolic link in the directory must not lead out of the worker's allowed paths.
+  TaskResult<> check_allowed(const std::string& path) const {
+    if (directory_.empty()) return {};
+    const auto resolved = context_.files().resolve(directory_ + "/" + path);
+    return resolved ? TaskResult<>() : fatal(resolved.error().text);
+  }
+
   template <class Attempt>
   TaskResult<typename std::invoke_result_t<Attempt>::value_type> repeat(const Attempt& attempt) {
     for (;;) {
@@ -91,6 +104,7 @@ class Bucket final : public storage::Store {
 
   std::unique_ptr<object_store::Store> objects_;
   TaskContext& context_;
+  std::string directory_;
   bool is_reachable_ = true;
   bool can_remove_ = true;
 };
@@ -98,12 +112,19 @@ class Bucket final : public storage::Store {
 }  // namespace
 
 TaskResult<std::unique_ptr<storage::Store>> open_bucket(const Config& config, TaskContext& context) {
+  if (const auto directory = local_bucket(config)) {
+    const auto resolved = context.files().resolve(*directory);
+    if (!resolved) return fatal(resolved.error().text);
+    auto files = object_store::open_directory(*resolved);
+    if (!files) return fatal("The bucket's directory must exist and be writable: " + files.error().text);
+    return std::make_unique<Bucket>(std::move(*files), context, *resolved);
+  }
   auto options = access_options(config);
   if (!options) return fatal(options.error().text);
   options->is_cancelled = [&context] { return context.is_cancelled(); };
   auto objects = object_store::open_s3(std::move(*options));
   if (!objects) return fatal(objects.error().text);
-  return std::make_unique<Bucket>(std::move(*objects), context);
+  return std::make_unique<Bucket>(std::move(*objects), context, "");
 }
 
 }  // namespace highwater::connect::s3

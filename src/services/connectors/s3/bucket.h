@@ -1,4 +1,4 @@
-// An S3 bucket as a Store. Every file is a multipart upload, which stays invisible until it is completed.
+// An S3 bucket or a local directory as a Store. Every file is a multipart upload, invisible until it is completed.
 #pragma once
 
 #include <memory>

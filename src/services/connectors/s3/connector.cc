@@ -12,13 +12,13 @@ std::vector<ConfigKey> s3_keys() {
   return storage::with_file_sink_keys({
       {"format.class", string, required, "The format of the files.",
        "io.confluent.connect.s3.format.json.JsonFormat,io.confluent.connect.s3.format.avro.AvroFormat,"
-       "io.confluent.connect.s3.format.bytearray.ByteArrayFormat"},
+       "io.confluent.connect.s3.format.bytearray.ByteArrayFormat,io.confluent.connect.s3.format.parquet.ParquetFormat"},
       {"format.bytearray.extension", string, ".bin", "Ends the names of files in ByteArrayFormat."},
       {.name = "format.bytearray.separator",
        .default_value = "\n",
        .documentation = "Follows each value there.",
        .keeps_spaces = true},
-      {"s3.compression.type", string, "none", "Compression of files other than Avro.", "none,gzip"},
+      {"s3.compression.type", string, "none", "Compression of files other than Avro and Parquet.", "none,gzip"},
       refused_key("store.kafka.keys", "Copy what you need of the key into the value before it reaches this sink.",
                   "false"),
       refused_key("store.kafka.headers",
@@ -51,6 +51,8 @@ void validate_s3(Config& config) {
     if (!config.text(key).empty() && config.text("store.url").empty()) config.reject(key, "use store.url");
   if (config.text("s3.compression.type") != "none" && config.text("format.class").ends_with("AvroFormat"))
     config.reject("s3.compression.type", "Avro files are compressed with avro.codec");
+  if (config.text("s3.compression.type") != "none" && config.text("format.class").ends_with("ParquetFormat"))
+    config.reject("s3.compression.type", "Parquet files are compressed with parquet.codec");
   if (const std::string& extension = config.text("format.bytearray.extension");
       !extension.starts_with('.') || extension.size() < 2 || storage::escape_name(extension) != extension)
     config.reject("format.bytearray.extension", "must be a dot and characters that are safe in a file name");

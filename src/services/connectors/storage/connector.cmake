@@ -1,1 +1,1 @@
-highwater_room(services/connectors/storage DEPS services/connect/api serde/avro foundation/compress foundation/crypto)
+highwater_room(services/connectors/storage DEPS services/connect/api serde/avro serde/parquet foundation/compress foundation/crypto)

@@ -1,6 +1,10 @@
 #include "services/connectors/storage/file_encoder.h"
 
+#include <algorithm>
+
+#include "foundation/base/try.h"
 #include "foundation/compress/compressor.h"
+#include "serde/plain/field_index.h"
 #include "services/connect/api/value_text.h"
 #include "services/connectors/storage/projection.h"
 
@@ -14,15 +18,41 @@ using Kind = FileFormat::Kind;
 
 Kind kind_of(std::string_view format_class) {
   if (format_class.ends_with(".AvroFormat")) return Kind::avro;
+  if (format_class.ends_with(".ParquetFormat")) return Kind::parquet;
   if (format_class.ends_with(".StringFormat")) return Kind::text;
   return format_class.ends_with(".ByteArrayFormat") ? Kind::bytes : Kind::json;
 }
 
+struct ParquetCodec {
+  std::string_view name;
+  serde::parquet::Codec codec;
+  std::string_view s3_extension;
+};
+
+constexpr ParquetCodec parquet_codecs[] = {{"none", serde::parquet::Codec::uncompressed, "parquet"},
+                                           {"uncompressed", serde::parquet::Codec::uncompressed, "parquet"},
+                                           {"snappy", serde::parquet::Codec::snappy, "snappy.parquet"},
+                                           {"gzip", serde::parquet::Codec::gzip, "gz.parquet"},
+                                           {"zstd", serde::parquet::Codec::zstd, "zstd.parquet"}};
+
+std::optional<serde::parquet::Codec> parquet_codec_of(const Config& config) {
+  for (const ParquetCodec& known : parquet_codecs)
+    if (serde::equal_ignoring_case(config.text("parquet.codec"), known.name)) return known.codec;
+  return std::nullopt;
+}
+
 }  // namespace
+
+// Other formats have always accepted any value of the key.
+void validate_file_format(Config& config) {
+  if (kind_of(config.text("format.class")) == Kind::parquet && !parquet_codec_of(config))
+    config.reject("parquet.codec", "must be none, snappy, gzip or zstd");
+}
 
 FileFormat::FileFormat(const Config& config)
     : kind(kind_of(config.text("format.class"))),
       is_gzip(config.text("s3.compression.type") == "gzip"),
+      is_for_s3(config.text("format.class").starts_with("io.confluent.connect.s3.")),
       compatibility(config.text("schema.compatibility")),
       bytes_extension(config.text("format.bytearray.extension")),
       bytes_separator(config.text("format.bytearray.separator")),
@@ -30,10 +60,17 @@ FileFormat::FileFormat(const Config& config)
       translation{.connect_metadata = config.flag("connect.meta.data"),
                   .qualified_branches = config.flag("enhanced.avro.schema.support"),
                   .scrub_names = config.flag("scrub.invalid.names")},
-      json{.decimals_as_base64 = config.text("json.decimal.format") == "BASE64"} {}
+      json{.decimals_as_base64 = config.text("json.decimal.format") == "BASE64"},
+      parquet{.codec = parquet_codec_of(config).value_or(serde::parquet::Codec::snappy),
+              .translation = translation,
+              .allows_optional_map_keys = config.flag("allow.optional.map.keys")} {}
 
 std::string FileFormat::extension() const {
   if (kind == Kind::avro) return "avro";
+  if (kind == Kind::parquet) {
+    if (!is_for_s3) return "parquet";
+    return std::string(std::ranges::find(parquet_codecs, parquet.codec, &ParquetCodec::codec)->s3_extension);
+  }
   const std::string plain = kind == Kind::bytes ? bytes_extension.substr(1) : kind == Kind::text ? "txt" : "json";
   return is_gzip ? plain + ".gz" : plain;
 }
@@ -42,6 +79,13 @@ Result<FileEncoder> FileEncoder::create(const FileFormat& format, const Schema& 
   FileEncoder encoder;
   encoder.format_ = &format;
   encoder.schema_ = schema;
+  if (format.kind == Kind::parquet) {
+    if (!format.parquet_layout || format.parquet_layout->schema() != schema) {
+      HW_ASSIGN(format.parquet_layout, ParquetLayout::create(schema, format.parquet));
+    }
+    encoder.layout_ = format.parquet_layout;
+    encoder.parquet_ = encoder.layout_->open_writer();
+  }
   if (format.kind != Kind::avro) return encoder;
   if (!schema) return failure("an Avro file needs values with a schema");
   auto writer = serde::avro::ContainerWriter::create(schema.with_optional(false), format.codec, format.translation);
@@ -85,8 +129,9 @@ Result<void> FileEncoder::append_line(const Schema& schema, const Value& value, 
 Result<void> FileEncoder::append(const TypedValue& value) {
   if (value.schema != schema_ && projects(value.schema))
     return append({schema_, project(value.value, value.schema, schema_)});
-  if (avro_) {
-    const auto appended = avro_->append(value.value, output_);
+  if (avro_ || parquet_) {
+    const auto appended =
+        avro_ ? avro_->append(value.value, output_) : parquet_->append(layout_->row_of(value.value), output_);
     return appended ? Result<void>() : failure(appended.error().text);
   }
   std::string& out = format_->is_gzip ? lines_ : output_;
@@ -95,12 +140,23 @@ Result<void> FileEncoder::append(const TypedValue& value) {
     out.resize(size);
     return appended;
   }
-  if (lines_.size() >= gzip_member_bytes) flush();
+  if (lines_.size() >= gzip_member_bytes) compress_lines();
   return {};
 }
 
-void FileEncoder::flush() {
+void FileEncoder::finish() {
   if (avro_) avro_->flush(output_);
+  if (parquet_) parquet_->finish(output_);
+  parquet_.reset();
+  compress_lines();
+}
+
+std::size_t FileEncoder::memory_bytes() const {
+  return output_.size() + lines_.size() + (avro_ ? avro_->buffered_bytes() : 0) +
+         (parquet_ ? parquet_->buffered_bytes() + parquet_->footer_bytes() : 0);
+}
+
+void FileEncoder::compress_lines() {
   if (lines_.empty()) return;
   const auto member = compress::compress_all(compress::Codec::gzip, as_bytes(lines_));
   output_.append(member.begin(), member.end());

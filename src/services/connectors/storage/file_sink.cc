@@ -255,7 +255,7 @@ class FileSink final : public SinkTask {
   TaskResult<> commit(PartitionFiles& partition) {
     std::vector<Upload> uploads;
     for (auto& [directory, file] : partition.files) {
-      file.encoder.flush();
+      file.encoder.finish();
       file.upload.path = path_of(file, file.last_offset);
       if (auto stored = store_parts(partition, file, 1); !stored) return stored;
       uploads.push_back(file.upload);

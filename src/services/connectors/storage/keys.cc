@@ -1,4 +1,5 @@
 // The keys of Confluent's storage sinks.
+#include "services/connectors/storage/file_encoder.h"
 #include "services/connectors/storage/file_sink.h"
 #include "services/connectors/storage/partitioner.h"
 
@@ -32,6 +33,8 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"timestamp.field", string, "timestamp", "The field for RecordField."},
       {"behavior.on.null.values", string, "fail", "What a tombstone does.", "fail,ignore"},
       {"avro.codec", string, "null", "Compression of Avro files.", "null,deflate,snappy,zstandard"},
+      {"parquet.codec", string, "snappy", "Compression of Parquet files: none, snappy, gzip or zstd."},
+      {"allow.optional.map.keys", boolean, "false", "Write maps with optional string keys as Parquet maps, not lists."},
       {"connect.meta.data", boolean, "true", "Keep Connect's attributes in Avro schemas."},
       {"enhanced.avro.schema.support", boolean, "false", "Name the branches of unions by their full names."},
       {"scrub.invalid.names", boolean, "false", "Replace characters that Avro forbids in names."},
@@ -47,8 +50,6 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"schema.cache.size", unused, unset, "Schemas need no cache."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
       {"shutdown.timeout.ms", unused, unset, "The worker's task.shutdown.graceful.timeout.ms decides."},
-      {"parquet.codec", unused, unset, "No Parquet files are written."},
-      {"allow.optional.map.keys", unused, unset, "No Parquet files are written."},
       refused_key("mode", "Files have only the values of records.", "GENERIC"),
       refused_key("hive.integration", "Create an external table over topics.dir.", "false"),
       {"hive.", unused, unset, "No Hive tables are created."},
@@ -61,6 +62,7 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
 
 void validate_file_sink(Config& config) {
   const Partitioner partitioner(config);
+  validate_file_format(config);
   if (const std::string root = root_directory(config); !root.empty() && !is_plain_path(root))
     config.reject("topics.dir", "must be a path without colons, dot segments and empty names");
   const std::string& delimiter = config.text("file.delim");
