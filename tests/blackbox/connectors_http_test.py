@@ -38,7 +38,7 @@ class Sinks(unittest.TestCase):
         for config, key, value in [(elasticsearch(url), "data.stream.type", "logs"), (elasticsearch(url), "connection.url", "localhost:9200"),
                                    (http_sink(url), "http.api.url", "http://${key}/"), (http_sink(url), "connection.user", "unused"),
                                    (s3(url), "s3.part.size", (5 << 20) - 1), (s3(url), "s3.credentials.provider.class", "a.B"),
-                                   (s3(url), "format.class", "io.confluent.connect.s3.format.parquet.ParquetFormat"), (s3(url), "topics.dir", "a/../b"),
+                                   (s3(url), "format.class", "com.example.OrcFormat"), (s3(url), "topics.dir", "a/../b"),
                                    (hdfs(url), "hdfs.url", "file:///data"), (hdfs(url), "hive.integration", "true")]:
             self.assertEqual(self.lab.errors(config | {"topics": "t"}), {})
             self.assertEqual(list(self.lab.errors(config | {"topics": "t", key: value})), [key])

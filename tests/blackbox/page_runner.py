@@ -13,8 +13,12 @@ SERVICES = {"Registry": (8081, "REGISTRY"), "REST": (8082, "REST"), "Connect": (
             "onsole": (9021, "CONSOLE")}
 
 
-def commands_of(page):
+def commands_of(page, without=None):
+    """`without` is the heading of a section to leave out."""
     text = (Path(__file__).parents[2] / "docs" / page).read_text(encoding="utf-8")
+    if without:
+        (section,) = re.findall(rf"(?ms)^## {without}\n.*?(?=^## )", text)
+        text = text.replace(section, "")
     return "\n".join(re.findall(r"(?ms)^```sh\n(.*?)^```$", text))
 
 

@@ -125,7 +125,7 @@ class TwoTeams(unittest.TestCase):
         folder.mkdir()
         login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{user}" password="secret";'
         config = write_properties(folder / "client.properties", self.platform.client | {"sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": login})
-        script = commands_of("tour.md")
+        script = commands_of("tour.md", without="Archive the topic as Parquet")  # it needs DuckDB
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
         script = re.sub(r"(register |create |events/|consume |TOPIC='|topics=|name=)(packages|sections)", rf"\1{team}.\2", script)

@@ -3,7 +3,9 @@
 import collections
 import json
 import re
+import shutil
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
@@ -12,10 +14,22 @@ from page_runner import PageTest, commands_of
 from services import Http
 from waiting import PATIENCE, until
 
+DOWNLOADS = Path(__file__).parents[1] / "interop/connect"
+
+
+def duckdb_folder():
+    """DuckDB's program is downloaded once, unless it is installed. None if that fails."""
+    if program := shutil.which("duckdb"):
+        return Path(program).parent
+    fetch = "import downloads; print(downloads.installed('duckdb-cli'))"
+    done = subprocess.run(["timeout", "120", sys.executable, "-Bc", fetch], cwd=DOWNLOADS, capture_output=True, text=True, check=False)
+    return None if done.returncode else Path(done.stdout.splitlines()[-1], "duckdb_cli")
+
 
 class Tour(PageTest):
     def test_the_tour_runs_on_the_package_index(self):
-        script = commands_of("tour.md")
+        duckdb = duckdb_folder()
+        script = f"PATH=$PATH:{duckdb}\n{commands_of('tour.md')}" if duckdb else commands_of("tour.md", without="Archive the topic as Parquet")
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
         self.data = str(Path(self.folder, "highwater-data"))
@@ -29,6 +43,17 @@ class Tour(PageTest):
         self.assertRegex(output, rf"libs\W+{expected['libs']}\b")
         until(PATIENCE, "every section's count", lambda: self.written_counts() == expected)
         self.assertEqual(self.rows_of_the_last_step(), [{"columns": ["food", "food", count]} for count in (1, 2)])
+        with self.subTest("the archive"):
+            if not duckdb:
+                self.skipTest("DuckDB is not installed and could not be downloaded")
+            self.check_largest_sections(output, posted)
+
+    def check_largest_sections(self, output, posted):
+        sizes = collections.defaultdict(list)
+        for package in map(json.loads, posted):
+            sizes[package["section"]].append(package["installed_kib"])
+        rows = sorted(((section, len(kib), sum(kib) // 1024) for section, kib in sizes.items()), key=lambda row: (-row[2], row[0]))
+        self.assertEqual(re.findall(r"(?m)^│ (\S+) +│ +(\d+) │ +(\d+) │$", output), [tuple(map(str, row)) for row in rows[:5]])
 
     def rows_of_the_last_step(self):
         """It reads the table from the beginning. A second package is newer than all other changes, so its row ends the result."""

@@ -34,3 +34,15 @@ def build(folder, limit=None):
             if limit is not None and count == limit:
                 break
     return Corpus(path, count, digest.hexdigest())
+
+
+def packages(limit=None):
+    """The one-line fields of each package, by their names in lower case. Of several versions, the last one counts."""
+    found = {}
+    for entry in subprocess.run(["apt-cache", "dumpavail"], capture_output=True, encoding="utf-8", check=True).stdout.split("\n\n")[:limit]:
+        pairs = (line.split(": ", 1) for line in entry.split("\n") if ": " in line and not line.startswith(" "))
+        fields = {name.lower(): value for name, value in pairs}
+        if "package" in fields:
+            found[fields["package"]] = fields
+    assert found, "the package index is empty; run apt-get update"
+    return list(found.values())

@@ -117,8 +117,8 @@ bool is_floating(const Column& column) {
 
 // Readers take the two zeros as equal, so a range that ends at one has to include the other.
 std::string with_zero_sign(const Column& column, std::string bound, char sign_byte) {
-  const bool is_zero = is_floating(column) && bound.find_first_not_of('\0') >= bound.size() - 1 &&
-                       (bound.back() & 0x7f) == 0;
+  const bool is_zero =
+      is_floating(column) && bound.find_first_not_of('\0') >= bound.size() - 1 && (bound.back() & 0x7f) == 0;
   if (is_zero) bound.back() = sign_byte;
   return bound;
 }

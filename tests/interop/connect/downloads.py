@@ -70,6 +70,7 @@ INSTALLERS = {
     "mysql": lambda folder: conda(folder, "mysql-server=8.4"),
     "iceberg-catalog": iceberg_catalog,
     "lake-readers": lake_readers,
+    "duckdb-cli": lambda folder: pip(folder, f"duckdb-cli=={DUCKDB}"),
     "avro": lambda folder: pip(folder, "avro==1.12.0"),
     "opensearch": lambda folder: conda(folder, "opensearch=3.5.0"),
 }

@@ -9,36 +9,24 @@ import collections
 import contextlib
 import json
 import os
-import re
-import subprocess
 import sys
-import tempfile
-import time
-from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), folder) for folder in ("..", "../../support")]
 
+import corpus  # noqa: E402
+from pipeline import LONG, Pipeline  # noqa: E402
 from targets import Hdfs, Minio, Search, avro_records  # noqa: E402
 
-from clusters import Cluster  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
 from postgres import Postgres, literal  # noqa: E402
-from services import Platform  # noqa: E402
 
 TOPIC = "debian.public.packages"
-LONG = 600
 ROWS = "SELECT * FROM {} ORDER BY name"
 TRANSFORMS = "org.apache.kafka.connect.transforms."
 FILES = {"topics": TOPIC, "tasks.max": 2, "flush.size": 5000, "rotate.schedule.interval.ms": 5000, "behavior.on.null.values": "ignore", "avro.codec": "deflate"}
 
 
 def load_packages(database, limit):
-    packages = {}
-    for entry in subprocess.run(["apt-cache", "dumpavail"], capture_output=True, encoding="utf-8", check=True).stdout.split("\n\n")[:limit]:
-        fields = dict(line.split(": ", 1) for line in entry.split("\n") if ": " in line and not line.startswith(" "))
-        if "Package" in fields:
-            packages[fields["Package"]] = {key.lower(): value for key, value in fields.items()} | {"name": fields["Package"], "revision": 0}
-    assert packages, "the package index is empty; run apt-get update"
+    packages = {fields["package"]: fields | {"name": fields["package"], "revision": 0} for fields in corpus.packages(limit)}
     # The full identity makes an update carry its unchanged TOAST values.
     database.run(f"""CREATE TABLE packages (name text PRIMARY KEY, revision int NOT NULL, version text, section text, priority text, size bigint,
                                             maintainer text, depends text, description text);
@@ -47,26 +35,21 @@ def load_packages(database, limit):
     return collections.Counter(("r", name, 0) for name in packages)
 
 
-class Pipeline:
+class PostgresPipeline(Pipeline):
     def __init__(self, arguments, stack):
-        self.begun, self.round = time.monotonic(), 0
+        self.round = 0
         self.source = stack.enter_context(Postgres())
         self.expected = load_packages(self.source, arguments.rows)
         kinds = {"table": Postgres, "elasticsearch": Search, "hdfs": Hdfs, "minio": Minio}
         self.targets = {name: stack.enter_context(kinds[name]()) for name in arguments.targets.split(",")}
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-pipeline-"))
-        self.cluster = stack.enter_context(Cluster(folder, os.path.abspath(arguments.binary), None, dict.fromkeys((1, 2, 3), "highwater"),
-                                                   {"default.replication.factor": "3", "min.insync.replicas": "2", "num.partitions": "3"}))
-        platform = stack.enter_context(Platform(arguments.binary, bootstrap=",".join(node.bootstrap for node in self.cluster.brokers())))
-        settings = worker_settings("pipeline") | {f"{kind}.storage.replication.factor": 3 for kind in ("config", "offset", "status")} | {
-            "exactly.once.source.support": "enabled", "scheduled.rebalance.max.delay.ms": 0, "offset.flush.interval.ms": 2000,
-            "consumer.session.timeout.ms": 10_000, "producer.transaction.timeout.ms": LONG * 1000, "producer.compression.type": "lz4"}
-        self.workers = [platform.start("connect", settings) for _ in range(2)]
-        self.lab = Lab(platform.bootstrap, self.workers[0])
+        super().__init__(arguments.binary, stack)
         self.say(f"{len(self.expected)} packages")
 
-    def say(self, text):
-        print(f"{time.monotonic() - self.begun:6.0f} s  {text}", flush=True)
+    def source_config(self):
+        return self.source.source("debian", "public.packages") | {"transaction.boundary": "connector", "status.update.interval.ms": 1000}
+
+    def trouble(self, name):
+        return "PostgreSQL" if name == "table" else self.targets[name].url
 
     def sink(self, name):
         target = self.targets[name]
@@ -91,48 +74,8 @@ class Pipeline:
             self.expected.update((operation, name, int(revision)) for name, revision in rows)
 
     def wait_for_source(self):
-        def has_caught_up():
-            offsets = self.lab.worker.get("/connectors/source/offsets").json().get("offsets")
-            return offsets and offsets[0]["offset"]["lsn"] >= end
-
         end = int(self.source.run("SELECT pg_current_wal_lsn() - '0/0'"))
-        self.lab.wait("the source's offset", has_caught_up, LONG, 1)
-
-    def kill_worker(self, victim, while_down):
-        self.lab.worker = next(worker for worker in self.workers if worker is not victim)
-        victim.kill()
-        while_down()
-        victim.start().wait_ready()
-
-    def start(self):
-        self.lab.create("source", self.source.source("debian", "public.packages") | {"transaction.boundary": "connector", "status.update.interval.ms": 1000})
-        reader = self.lab.wait("the snapshot", lambda: next((worker for worker in self.workers if "Reading the table" in worker.output), None))
-        self.say("killing the worker that reads the snapshot" + (" (too late)" if "snapshot is complete" in reader.output else ""))
-        self.kill_worker(reader, self.wait_for_source)
-        for name in self.targets:
-            self.lab.create(name, self.sink(name) | {"errors.retry.delay.max.ms": 3000})
-
-    def disturb(self):
-        def change_and_wait():
-            self.change()
-            self.wait_for_source()
-
-        for number, worker in enumerate(self.workers, 1):
-            self.change()
-            self.say(f"killing worker {number}")
-            self.kill_worker(worker, change_and_wait)
-        for name, victim in {"a broker": self.cluster.brokers()[0], **self.targets, "the source": self.source}.items():
-            self.change()
-            self.say(f"killing {name}")
-            victim.kill()
-            if victim is not self.source:
-                change_and_wait()
-            if name in self.targets:
-                self.lab.wait_for_trouble(name, "PostgreSQL" if name == "table" else victim.url)
-            victim.start()
-        change_and_wait()
-        peaks = (re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{worker.process.pid}/status").read_text())[0] for worker in self.workers)
-        self.say(f"peak memory of the workers: {' and '.join(str(int(peak) // 1024) for peak in peaks)} MiB")
+        self.lab.wait("the source's offset", lambda: (offset := self.source_offset()) and offset["lsn"] >= end, LONG, 1)
 
     def verify_files(self, name):
         store, found, read = self.targets[name], collections.Counter(), set()
@@ -168,7 +111,7 @@ def main():
     parser.add_argument("--rows", type=int, help="use only the first packages")
     parser.add_argument("--targets", default="table,elasticsearch,hdfs,minio")
     with contextlib.ExitStack() as stack:
-        pipeline = Pipeline(parser.parse_args(), stack)
+        pipeline = PostgresPipeline(parser.parse_args(), stack)
         pipeline.start()
         pipeline.disturb()
         pipeline.verify()

@@ -1,5 +1,7 @@
 """Each sink against the limits and habits of its real server. HIGHWATER names the broker's binary."""
 
+import datetime
+import decimal
 import gzip
 import json
 import os
@@ -9,7 +11,7 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
 
-from targets import Hdfs, Minio, Search, avro_records  # noqa: E402
+from targets import Hdfs, Minio, Search, avro_records, parquet_file  # noqa: E402
 
 from connector_lab import PLAIN, Lab, with_schema, worker_settings  # noqa: E402
 from services import Platform  # noqa: E402
@@ -18,7 +20,7 @@ from services import Platform  # noqa: E402
 class RealTargets(unittest.TestCase):
     def setUp(self):
         platform = self.enterContext(Platform(os.environ.get("HIGHWATER", "build/release/bin/highwater")))
-        self.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("real")))
+        self.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("real") | {"consumer.session.timeout.ms": 10_000}))
 
     def feed(self, name, config, records):
         self.lab.produce(name, records)
@@ -68,6 +70,55 @@ class RealTargets(unittest.TestCase):
         content = gzip.decompress(store.read(path)) if options else store.read(path)
         self.assertTrue([json.loads(line) for line in content.splitlines()] == rows)
         return path
+
+    def check_parquet_types(self, store):
+        def logical(kind, name, **parameters):
+            return {"type": kind, "name": "org.apache.kafka.connect.data." + name, "version": 1, "parameters": parameters}
+
+        text, moment = {"type": "string"}, datetime.datetime(2026, 1, 2, 3, 4, 5, 6000, datetime.UTC)
+        columns = {"small": ({"type": "int8"}, -3, -3), "none": (text | {"optional": True}, None, None), "empty": ({"type": "struct", "fields": []}, {}, "{}"),
+                   "price": (logical("bytes", "Decimal", scale="2"), "/2o=", decimal.Decimal("-1.50")),
+                   "day": (logical("int32", "Date"), 20455, moment.date()), "time": (logical("int32", "Time"), 11_045_006, moment.time()),
+                   "at": (logical("int64", "Timestamp"), 1_767_323_045_006, moment),
+                   "tags": ({"type": "array", "items": text | {"optional": True}}, ["a", None], ["a", None]),
+                   "labels": ({"type": "map", "keys": text, "values": text}, {"k": "v"}, [("k", "v")]),
+                   "names": ({"type": "map", "keys": {"type": "int32"}, "values": text}, [[1, "one"]], [{"key": 1, "value": "one"}])}
+        record = {"schema": {"type": "struct", "fields": [schema | {"field": name} for name, (schema, _, _) in columns.items()]},
+                  "payload": {name: given for name, (_, given, _) in columns.items()}}
+        self.feed("types", store.sink("parquet") | {"flush.size": 1, "value.converter.schemas.enable": "true"}, [("k", record)])
+        [path] = self.lab.wait("the file", lambda: store.paths("topics/types"), interval=0.5)
+        self.assertTrue(path.endswith("0.snappy.parquet" if isinstance(store, Minio) else "0.parquet"), path)
+        self.assertEqual(parquet_file(store.read(path)).read().to_pylist(), [{name: read for name, (_, _, read) in columns.items()}])
+
+    def check_parquet(self, store):
+        self.check_parquet_types(store)
+        typed = store.sink("parquet") | {"value.converter.schemas.enable": "true", "parquet.codec": "zstd", "s3.part.size": 5 << 20}
+        # A new field starts a file, which then also takes the older records.
+        rows = [{"n": 0}, {"n": 1, "note": "new"}, {"n": 2}, {"n": 3, "note": "last"}]
+        self.feed("evolved", typed | {"flush.size": 3, "schema.compatibility": "BACKWARD"},
+                  [("schemaless", {"schema": None, "payload": {"n": -1}}), *(("k", with_schema(row)) for row in rows)])
+        self.assertEqual(self.lab.refused_keys("evolved", 1), ["schemaless"])
+        paths = self.lab.wait("two files", lambda: len(found := store.paths("topics/evolved")) == 2 and found, interval=0.5)
+        self.assertEqual([parquet_file(store.read(path)).read().to_pylist() for path in paths], [rows[:1], [{"note": None} | row for row in rows[1:]]])
+
+        # The worker is killed after the first row group has been stored, and before the file is complete.
+        rows = [{"n": n, "text": os.urandom(200_000).hex()} for n in range(200)]  # 40 MB compressed
+        self.feed("groups", typed | {"flush.size": 200}, [*(("k", with_schema(row)) for row in rows[:-1]), ("marker", None)])
+        self.lab.refused_keys("groups", 1)
+        self.lab.worker.kill()
+        self.assertEqual(store.paths("topics/groups"), [])
+        self.lab.produce("groups", [("k", with_schema(rows[-1]))])
+        self.lab.worker.start().wait_ready()
+        [path] = self.lab.wait("the file", lambda: store.paths("topics/groups"), interval=0.5)
+        file = parquet_file(store.read(path))
+        self.assertEqual((file.num_row_groups, file.metadata.row_group(0).column(1).compression), (2, "ZSTD"))
+        self.assertTrue(file.read().to_pylist() == rows)
+
+    def test_parquet_in_hdfs(self):
+        self.check_parquet(self.enterContext(Hdfs()))
+
+    def test_parquet_in_minio(self):
+        self.check_parquet(self.enterContext(Minio()))
 
     def test_elasticsearch(self):
         self.check_search(self.enterContext(Search()))

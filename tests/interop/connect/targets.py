@@ -33,6 +33,14 @@ def avro_records(content):
     return list(datafile.DataFileReader(io.BytesIO(content), avro_io.DatumReader()))
 
 
+def parquet_file(content):
+    """As pyarrow opens it."""
+    if downloads.installed("lake-readers") not in sys.path:
+        sys.path.append(downloads.installed("lake-readers"))
+    from pyarrow import parquet
+    return parquet.ParquetFile(io.BytesIO(content), page_checksum_verification=True)
+
+
 class Target(Http):
     def __init__(self, ports):
         self.folder, self.port, self.processes = unprivileged_folder(), free_ports(ports), []

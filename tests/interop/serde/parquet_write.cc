@@ -66,7 +66,9 @@ std::shared_ptr<const WriterOptions> options_of(const Json& json) {
   return std::make_shared<const WriterOptions>(std::move(options));
 }
 
-Json bound_json(const std::optional<std::string>& bound) { return bound ? Json(crypto::encode_base64(*bound)) : Json(); }
+Json bound_json(const std::optional<std::string>& bound) {
+  return bound ? Json(crypto::encode_base64(*bound)) : Json();
+}
 
 void write_file(const Json& request, const FileSchema& schema, Writer writer, const std::vector<Value>& rows) {
   Json report = Json::object({{"refused", Json::array()}, {"offsets", Json::array()}, {"columns", Json::array()}});

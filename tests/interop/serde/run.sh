@@ -1,8 +1,15 @@
 #!/usr/bin/env bash
-# run.sh [SEED]: our Avro beside Apache's Java library on 2,000 seeded pairs of schemas, and our container files read by it.
+# run.sh [SEED]: our Parquet files in pyarrow and DuckDB.
+# Then our Avro beside Apache's Java library on 2,000 seeded pairs of schemas, and our container files read by it.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 here=tests/interop/serde
+if python3 tests/interop/connect/downloads.py lake-readers; then
+  [ -n "${HIGHWATER_SKIP_BUILD:-}" ] || build_support/build.sh release parquet_write
+  python3 -B $here/parquet_readers.py --first "${1:-1}"
+else
+  echo "NOT RUN: Parquet files in pyarrow and DuckDB"
+fi
 if ! jars=$(tests/support/apache/jars.sh avro); then
   echo "NOT RUN: the comparison with Apache Avro"
   exit 0

@@ -29,8 +29,8 @@ std::string column_of(const Schema& schema, const Value& value, const ParquetSet
 }
 
 FileFormat format_of(const char* format_class, const char* codec) {
-  return FileFormat(Config(with_file_sink_keys({{"format.class"}}),
-                           {{"format.class", format_class}, {"parquet.codec", codec}}));
+  return FileFormat(
+      Config(with_file_sink_keys({{"format.class"}}), {{"format.class", format_class}, {"parquet.codec", codec}}));
 }
 
 const Value text = Value::string("x");
