@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 #include "foundation/base/try.h"
@@ -33,20 +32,6 @@ bool is_in_range(const Column& column, std::int64_t number) {
   constexpr std::int64_t units_per_day[] = {86'400'000, 86'400'000'000, 86'400'000'000'000};
   if (node.kind == Kind::time) return number >= 0 && number <= units_per_day[std::to_underlying(node.unit)];
   return column.type == PhysicalType::int64 || std::in_range<std::int32_t>(number);
-}
-
-// The entries that count, in order. Readers such as DuckDB refuse a map with equal keys.
-std::vector<std::size_t> distinct_entries(const Value& map) {
-  std::vector<std::size_t> entries(map.size());
-  std::iota(entries.begin(), entries.end(), std::size_t{0});
-  std::ranges::sort(entries, [&](std::size_t left, std::size_t right) {
-    const auto order = map.key(left) <=> map.key(right);
-    return order != 0 ? order < 0 : left > right;
-  });
-  const auto have_one_key = [&](std::size_t left, std::size_t right) { return map.key(left) == map.key(right); };
-  entries.erase(std::unique(entries.begin(), entries.end(), have_one_key), entries.end());
-  std::ranges::sort(entries);
-  return entries;
 }
 
 class Shredder {
@@ -106,9 +91,7 @@ class Shredder {
     ++levels.definition;
     ++levels.lists;
     const std::uint16_t first_column = next_;
-    const auto entries = is_map ? distinct_entries(value) : std::vector<std::size_t>();
-    for (std::size_t i = 0; i < (is_map ? entries.size() : value.size()); ++i) {
-      const std::size_t at = is_map ? entries[i] : i;
+    for (std::size_t at = 0; at < value.size(); ++at) {
       next_ = first_column;
       auto written = write(node.children[0], is_map ? value.key(at) : value[at], levels);
       if (written && is_map) written = write(node.children[1], value.value(at), levels);

@@ -74,13 +74,6 @@ TEST_CASE("levels tell a null list from an empty one and from a null element") {
   CHECK(levels == "04 23 11 12 ");
 }
 
-TEST_CASE("of equal map keys only the last entry is written") {
-  const Node map{.name = "m", .kind = Kind::map, .children = {{.kind = Kind::string}, {.kind = Kind::string}}};
-  std::vector<Value> items;
-  for (const char* text : {"b", "1", "a", "2", "b", "3"}) items.push_back(Value::string(text));
-  CHECK(shred(**FileSchema::create(row_of({map})), Value::structure({Value::map(items)}))->values == "a2b3");
-}
-
 TEST_CASE("a refused row names its field and leaves the file as it was") {
   const Node price{.name = "price", .kind = Kind::decimal, .precision = 3, .scale = 1};
   const std::vector<Node> fields{{.name = "name", .kind = Kind::string},

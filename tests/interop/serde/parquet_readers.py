@@ -232,7 +232,7 @@ def with_plain_numbers(node):
     """Python's types cannot hold every date and time."""
     is_short = node.kind == "date" or (node.kind == "time" and node.unit == "ms")
     kind = ("int32" if is_short else "int64") if node.kind in TEMPORALS else node.kind
-    return dataclasses.replace(node, kind=kind, children=[with_plain_numbers(child) for child in node.children])
+    return dataclasses.replace(node, kind=kind, optional=node.name != "key", children=[with_plain_numbers(child) for child in node.children])
 
 
 def check_with_pyarrow(path, schema, rows):
