@@ -86,18 +86,19 @@ TEST_CASE("extreme values are exact or refused") {
   CHECK(parsed("float4", "1e-45") == Value::float32(1e-45F));
   CHECK(parsed("float8", "5e-324") == Value::float64(5e-324));
   CHECK(parsed("float8", "-Infinity") == Value::float64(-std::numeric_limits<double>::infinity()));
-  CHECK(!parsed("numeric", "1" + std::string(400, '0'), {.decimal_mode = "double"}));
-  CHECK(parsed("numeric", "-Infinity", {.decimal_mode = "string"}) == Value::string("NEGATIVE_INFINITY"));
+  CHECK(!parsed("numeric", "1" + std::string(400, '0'), {.modes = {capture::DecimalMode::floating}}));
+  CHECK(parsed("numeric", "-Infinity", {.modes = {capture::DecimalMode::text}}) == Value::string("NEGATIVE_INFINITY"));
   CHECK(parsed("interval", "P-1MT-0.5S", {.has_text_intervals = true}) == Value::string("P0Y-1M0DT0H0M-0.5S"));
   CHECK(parsed("interval", "PT5M", {.has_text_intervals = true}) == Value::string("P0Y0M0DT0H5M0S"));
-  CHECK(parsed("bytea", "\\xfbff", {.binary_mode = "base64-url-safe"}) == Value::string("-_8="));
+  CHECK(parsed("bytea", "\\xfbff", {.modes = {.binary = capture::BinaryMode::base64_url}}) == Value::string("-_8="));
 }
 
 TEST_CASE("every type that can be stored out of line has a placeholder of its schema") {
   for (const std::string name :
        {"bool", "int2", "float4", "date", "timestamp", "uuid", "point", "numeric", "hstore", "varbit", "line"}) {
-    for (const std::string mode : {"precise", "double", "string"}) {
-      const TypeOptions options{.decimal_mode = mode, .has_hstore_maps = true, .includes_unknown = true};
+    using enum capture::DecimalMode;
+    for (const auto mode : {precise, floating, text}) {
+      const TypeOptions options{.modes = {mode}, .has_hstore_maps = true, .includes_unknown = true};
       for (const TypeInfo& info :
            {TypeInfo{name, -1, true}, TypeInfo{"numeric"}, TypeInfo{"numeric", (900 << 16) + 6}}) {
         const Schema schema = ColumnType::find(info, options).value().schema();
