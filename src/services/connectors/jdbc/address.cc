@@ -6,16 +6,11 @@
 #include <map>
 
 #include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
 #include "foundation/base/whole_number.h"
 #include "http/message.h"
-#include "http/url.h"
 
 namespace highwater::connect::jdbc {
 namespace {
-
-constexpr std::string_view url_key = "connection.url";
-constexpr std::string_view property_prefix = "connection.";
 
 // Those that libpq has under the same name in lower case.
 constexpr std::string_view shared_parameters = "user,password,options,sslmode,sslrootcert,sslcert,sslkey,sslpassword";
@@ -36,14 +31,6 @@ constexpr std::string_view idle_parameters =
     "unknownLength,useSpnego,xmlFactoryFactory";
 // They ask for what happens anyway.
 constexpr std::string_view fulfilled_parameters = "prepareThreshold,reWriteBatchedInserts,stringtype,tcpKeepAlive";
-
-bool is_in(std::string_view list, std::string_view name) {
-  return std::ranges::count(http::split_list(list), name) > 0;
-}
-
-std::string url_decoded(std::string_view text) {
-  return http::unescape(replace_all(text, "+", " ")).value_or(std::string(text));
-}
 
 Result<void> read_server_type(const std::string& value, postgres::Settings& settings) {
   const std::map<std::string, const char*> types{{"any", "any"},
@@ -114,56 +101,35 @@ Result<bool> read_parameter(std::string_view name, const std::string& value, Add
 
 Result<postgres::Settings> parse_servers(std::string_view url) {
   constexpr std::string_view scheme = "jdbc:postgresql://";
-  const auto malformed = failure("expected jdbc:postgresql://HOST:PORT/DATABASE; other databases are not supported");
+  const auto malformed = failure("expected jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb; other databases are not supported");
   if (!url.starts_with(scheme)) return malformed;
   url.remove_prefix(scheme.size());
   const std::size_t slash = url.find('/');
   if (slash == std::string_view::npos || url.contains('@')) return malformed;
   postgres::Settings settings{{"dbname", url_decoded(url.substr(slash + 1))}};
-  const auto servers = http::split_list(url.substr(0, slash));
-  for (const std::string_view server : servers) {
-    const auto parsed = http::Url::parse(fmt::format("http://{}", server));
-    if (!parsed || !postgres::is_network_host(parsed->host)) return malformed;
-    const bool has_port = server.contains(':') && !server.ends_with(']');
+  const auto servers = parse_endpoints(url.substr(0, slash), 5432);
+  if (!servers) return malformed;
+  for (const Endpoint& server : *servers) {
     const char* comma = settings.contains("host") ? "," : "";
-    settings["host"] += comma + parsed->host;
-    settings["port"] += comma + std::to_string(has_port ? parsed->port : 5432);
+    settings["host"] += comma + server.host;
+    settings["port"] += comma + std::to_string(server.port);
   }
-  if (servers.empty()) return malformed;
-  if (servers.size() > 1) settings["target_session_attrs"] = "read-write";
+  if (servers->size() > 1) settings["target_session_attrs"] = "read-write";
   return settings;
 }
 
-// Confluent's connectors pass connection.NAME to the driver as NAME.
-void read_properties(Config& config, Address& address) {
-  for (const auto& [key, value] : config.values()) {
-    if (!key.starts_with(property_prefix)) continue;
-    const std::string_view name = std::string_view(key).substr(property_prefix.size());
-    if (is_in("url,user,username,password,attempts,backoff.ms,provider,restart.on.errors", name) ||
-        name.starts_with("pool."))
-      continue;
-    const auto acts = read_parameter(name, value, address);
-    if (!acts) config.reject(key, acts.error().text);
-    if (acts && !*acts) config.warn(key, "has no effect");
-  }
-}
-
-Result<void> read_url(Config& config, Address& address) {
+Result<void> read_url(Config& config, Access access, Address& address) {
   const std::string_view url = config.text(url_key);
+  if (is_mysql_url(url)) {
+    HW_ASSIGN(address.mysql, read_mysql_url(config, access, address.limits.silence_limit));
+    return {};
+  }
   const std::size_t mark = std::min(url.find('?'), url.size());
   HW_ASSIGN(address.settings, parse_servers(url.substr(0, mark)));
-  read_properties(config, address);
-  std::string idle;
   const std::string_view query = url.substr(std::min(url.size(), mark + 1));
-  for (const std::string_view parameter : http::split_list(query, '&')) {
-    const std::string_view name = parameter.substr(0, parameter.find('='));
-    // It may be the rest of a password.
-    if (name == parameter && name != "ssl") return failure("a parameter has no value; write & in a value as %26");
-    const std::string value = url_decoded(parameter.substr(std::min(parameter.size(), name.size() + 1)));
-    HW_ASSIGN(const bool acts, read_parameter(name, value, address));
-    if (!acts) idle += (idle.empty() ? "" : ", ") + printable(name);
-  }
-  if (!idle.empty()) config.warn(url_key, "has parameters without effect: " + idle);
+  HW_TRY(read_parameters(config, query, Escapes::percent, [&](std::string_view name, const std::string& value) {
+    return read_parameter(name, value, address);
+  }));
   // That factory checks no certificate.
   if (query.contains("=org.postgresql.ssl.NonValidatingFactory") && !query.contains("sslmode=") &&
       !config.has("connection.sslmode") && address.settings.contains("sslmode"))
@@ -177,7 +143,7 @@ void add_address_keys(std::vector<ConfigKey>& keys) {
   using enum KeyType;
   keys.insert(keys.begin(),
               {
-                  {url_key, string, required, "jdbc:postgresql://HOST:PORT/DATABASE"},
+                  {url_key, string, required, "jdbc:postgresql://HOST:PORT/DATABASE, or with mysql or mariadb."},
                   {"connection.password", password, unset, "The user's password."},
                   {"highwater.silence.timeout.ms", int32, "60000", "Reconnect to a server that is silent.", "", 100},
               });
@@ -192,8 +158,8 @@ void add_confluent_address_keys(std::vector<ConfigKey>& keys) {
           {"connection.user", string, unset, "The database user."},
           {"connection.sslpassword", password, unset, "The password of the client's key."},
           {"db.timezone", string, "UTC", "The zone of timestamp columns without one."},
-          {"quote.sql.identifiers", string, "always", "With never, names are read in lower case.", "always,never"},
-          refused_key("dialect.name", "Remove the key.", "PostgreSqlDatabaseDialect"),
+          {"quote.sql.identifiers", string, "always", "With never, PostgreSQL gets lower case.", "always,never"},
+          {"dialect.name", string, unset, "If set, it must be that of connection.url."},
           refused_key("jdbc.credentials.provider.class", "Use connection.password, with a config provider.",
                       "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
           {"date.calendar.system", unused, unset, "Dates are proleptic Gregorian, as in PostgreSQL."},
@@ -203,16 +169,22 @@ void add_confluent_address_keys(std::vector<ConfigKey>& keys) {
       });
 }
 
-Address read_address(Config& config, std::string_view user_key) {
+Address read_address(Config& config, std::string_view user_key, Access access) {
   Address address;
   address.limits.silence_limit = Milliseconds(config.integer("highwater.silence.timeout.ms"));
-  if (const auto read = read_url(config, address); !read) {
+  if (const auto read = read_url(config, access, address); !read) {
     config.reject(url_key, read.error().text);
     return address;
   }
-  if (config.has(user_key)) address.settings["user"] = config.text(user_key);
-  if (config.has("connection.password")) address.settings["password"] = config.text("connection.password");
-  if (address.settings["user"].empty()) config.reject(user_key, "a user is required");
+  std::string& user = address.mysql ? address.mysql->settings.user : address.settings["user"];
+  if (config.has(user_key)) user = config.text(user_key);
+  if (user.empty()) config.reject(user_key, "a user is required");
+  if (config.has("connection.password"))
+    (address.mysql ? address.mysql->settings.password : address.settings["password"]) = config.text("connection.password");
+  const std::string_view dialect = address.mysql ? "MySqlDatabaseDialect" : "PostgreSqlDatabaseDialect";
+  const std::string& named = config.text("dialect.name");
+  if (!named.empty() && !http::equals_ignoring_case(named.substr(named.rfind('.') + 1), dialect))
+    config.reject("dialect.name", fmt::format("connection.url needs {}; remove the key", dialect));
   return address;
 }
 

@@ -1,16 +1,19 @@
-// Where a JDBC connector finds PostgreSQL: pgJDBC's URL and the keys beside it. The server may be a pooler, which gives
-// each transaction another session, so these connectors keep nothing in a session.
+// Where a JDBC connector finds its database: the driver's URL and the keys beside it. PostgreSQL may be behind a pooler,
+// which gives each transaction another session, so these connectors keep nothing in its sessions.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "services/connectors/jdbc/mysql_address.h"
 #include "services/connectors/postgres/connection.h"
 
 namespace highwater::connect::jdbc {
 
 struct Address {
+  std::optional<MysqlAddress> mysql;  // if set, the others are not used
   postgres::Settings settings;
   postgres::ConnectionOptions limits{.sets_formats = false};
   std::string search_path;  // empty: the server's
@@ -21,8 +24,10 @@ void add_address_keys(std::vector<ConfigKey>& keys);
 // Also the keys that Confluent's source and sink share. It ends with the prefix "connection.", so call it last.
 void add_confluent_address_keys(std::vector<ConfigKey>& keys);
 
-// jdbc:postgresql://HOST:PORT,HOST:PORT/DATABASE?NAME=VALUE. Rejects what is wrong. No message quotes a value.
-Address read_address(Config& config, std::string_view user_key);
+// jdbc:DRIVER://HOST:PORT,HOST:PORT/DATABASE?NAME=VALUE. Rejects what is wrong. No message quotes a value.
+Address read_address(Config& config, std::string_view user_key, Access access);
+
+// The rest is for PostgreSQL.
 
 TaskResult<postgres::Connection> open_connection(const Address& address, const TaskContext& context);
 

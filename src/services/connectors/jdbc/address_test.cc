@@ -14,7 +14,7 @@ struct ReadAddress {
     add_confluent_address_keys(keys);
     more.insert({{"connection.url", url}, {"connection.user", "u"}});
     config = Config(keys, more);
-    address = read_address(config, "connection.user");
+    address = read_address(config, "connection.user", Access::write);
   }
 };
 
@@ -41,10 +41,50 @@ TEST_CASE("parameters without effect give one warning") {
 }
 
 TEST_CASE("a URL that would change the server or its security is refused without its values") {
-  for (const char* url : {"jdbc:mysql://a/b", "jdbc:postgresql:///b", "jdbc:postgresql://u:secret@a/b",
+  for (const char* url : {"jdbc:db2://a/b", "jdbc:postgresql:///b", "jdbc:postgresql://u:secret@a/b",
                           "jdbc:postgresql://a/b?socketFactory=secret", "jdbc:postgresql://a/b?sslMode=secret",
                           "jdbc:postgresql://a/b?password=x&secret", "jdbc:postgresql://a/b?gssEncMode=require"})
     CHECK(!ReadAddress(url).config.errors().at("connection.url").contains("secret"));
+}
+
+TEST_CASE("a MySQL URL gives servers, a login and the parameters that act") {
+  const ReadAddress read(
+      "jdbc:mysql://a,[::1]:6/d%20b?password=p%26@&connectTimeout=10&zeroDateTimeBehavior=convertToNull&useUnicode=true&"
+      "characterEncoding=UTF-8&serverTimezone=UTC&sessionVariables=foreign_key_checks=0;lc_messages='en_US'");
+  const MysqlAddress& address = *read.address.mysql;
+  CHECK(address.endpoints == std::vector<Endpoint>{{"a", 3306}, {"::1", 6}});
+  CHECK((address.settings.database == "d b" && address.settings.user == "u" && address.settings.password == "p&@"));
+  CHECK((address.settings.connect_timeout == Milliseconds(10) && address.zero_dates == ZeroDates::null));
+  CHECK(address.session_variables == "@@session.foreign_key_checks = 0, @@session.lc_messages = 'en_US', ");
+  CHECK((read.config.warnings().empty() && read.config.errors().empty()));
+  CHECK(ReadAddress("jdbc:mariadb://a?password=a+%26").address.mysql->settings.password == "a+%26");
+  CHECK(ReadAddress("jdbc:mysql://a/b?serverTimezone=Asia/Seoul&allowLoadLocalInfile=true&sessionVariables=sql_mode=''")
+            .config.warnings()
+            .at("connection.url")
+            .ends_with(": serverTimezone, allowLoadLocalInfile, sessionVariables"));
+  CHECK(ReadAddress("jdbc:mariadb://a", {{"dialect.name", "MySqlDatabaseDialect"}}).config.errors().empty());
+  CHECK(ReadAddress("jdbc:mariadb://a", {{"dialect.name", "PostgreSqlDatabaseDialect"}}).config.errors().size() == 1);
+}
+
+TEST_CASE("each driver's switches choose the TLS mode") {
+  using enum mysql::TlsMode;
+  const auto mode = [](const char* url) { return ReadAddress(url).address.mysql->settings.tls; };
+  CHECK(mode("jdbc:mysql://a") == preferred);
+  CHECK(mode("jdbc:mysql://a?useSSL=false") == disabled);
+  CHECK(mode("jdbc:mysql://a?useSSL=true&requireSSL=true") == mysql::TlsMode::required);
+  CHECK(mode("jdbc:mysql://a?verifyServerCertificate=true") == verify_ca);
+  CHECK(mode("jdbc:mysql://a?sslMode=VERIFY_IDENTITY&useSSL=false") == verify_identity);
+  CHECK(mode("jdbc:mariadb://a?useSsl=true") == verify_identity);
+  CHECK(mode("jdbc:mariadb://a?useSsl=true&trustServerCertificate=true") == mysql::TlsMode::required);
+}
+
+TEST_CASE("a MySQL URL that would change the server or its security is refused without its values") {
+  for (const std::string rest : {"///b", "//u:secret@a/b", "//u:secret/x@a/b", "//address=(host=secret)/b", "replication://a/b",
+                           "//a?socketFactory=secret", "//a?localSocket=secret", "//a?sslMode=secret", "//a?useSSL=secret",
+                           "//a?password=x&secret", "//a?trustCertificateKeyStoreUrl=secret", "//a?tlsVersions=TLSv1.3",
+                           "//a?allowPublicKeyRetrieval=false", "//a?sessionVariables=global.secret=1",
+                           "//a?sessionVariables=a=secret()"})
+    CHECK(!ReadAddress("jdbc:mysql:" + rest).config.errors().at("connection.url").contains("secret"));
 }
 
 TEST_CASE("a literal with a backslash is an escape string") { CHECK(literal("a\\'") == R"(E'a\\''')"); }

@@ -128,7 +128,7 @@ bool Options::admits(const TableName& table) const {
 }
 
 Options read_options(Config& config) {
-  Options options{.address = jdbc::read_address(config, "connection.user"),
+  Options options{.address = jdbc::read_address(config, "connection.user", jdbc::Access::read),
                   .topic_prefix = std::string(trim(config.text("topic.prefix"))),
                   .query = without_semicolon(config.text(config.has("query.masked") ? "query.masked" : "query")),
                   .suffix = without_semicolon(config.text("query.suffix")),

@@ -1,10 +1,10 @@
-#include "services/connectors/postgres_sink/options.h"
+#include "services/connectors/jdbc_sink/options.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 namespace {
 
 void read_table_format(Config& config, Options& options) {
@@ -70,10 +70,13 @@ Options read_options(Config& config) {
   } else {
     config.reject(zone_key, zone.error().text);
   }
-  options.address = jdbc::read_address(config, options.is_debezium ? "connection.username" : "connection.user");
+  options.address = jdbc::read_address(config, options.is_debezium ? "connection.username" : "connection.user", jdbc::Access::write);
+  options.may_round = config.flag("highwater.allow.rounding");
+  if (config.has("highwater.allow.rounding") && !options.may_round && !jdbc::is_mysql_url(config.text(jdbc::url_key)))
+    config.reject("highwater.allow.rounding", "PostgreSQL always rounds to the precision of a column");
   read_table_format(config, options);
   read_keys(config, options);
   return options;
 }
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -1,10 +1,9 @@
-#include "services/connectors/postgres_sink/column_values.h"
+#include "services/connectors/jdbc_sink/postgres_values.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <iterator>
 #include <map>
@@ -12,9 +11,10 @@
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "http/message.h"
+#include "services/connectors/jdbc_sink/logical_types.h"
 #include "services/datetime/calendar.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink::pg {
 namespace {
 
 using datetime::floor_div;
@@ -23,74 +23,15 @@ using datetime::floor_mod;
 using Kind = Target::Kind;
 
 constexpr std::size_t max_padded_bits = 65'536;
-constexpr std::string_view source_type_parameter = "__debezium.source.column.type";
-
-enum class Form : std::uint8_t {
-  plain,
-  date,
-  time,
-  timestamp,
-  zoned_timestamp,
-  duration,
-  variable_decimal,
-  bits,
-  point
-};
-
-struct LogicalType {
-  std::string_view name;  // after "io.debezium."
-  const char* column_type;
-  Form form = Form::plain;
-  std::int64_t per_second = 1;
-};
-
-constexpr std::int64_t micro = 1'000'000;
-constexpr std::array<LogicalType, 17> debezium_types{{
-    {"time.Date", "date", Form::date},
-    {"time.Time", "time", Form::time, 1000},
-    {"time.MicroTime", "time", Form::time, micro},
-    {"time.NanoTime", "time", Form::time, 1000 * micro},
-    {"time.Timestamp", "timestamp", Form::timestamp, 1000},
-    {"time.MicroTimestamp", "timestamp", Form::timestamp, micro},
-    {"time.NanoTimestamp", "timestamp", Form::timestamp, 1000 * micro},
-    {"time.MicroDuration", "interval", Form::duration},
-    {"time.ZonedTimestamp", "timestamptz", Form::zoned_timestamp},
-    {"time.Interval", "interval"},
-    {"time.ZonedTime", "timetz"},
-    {"data.Uuid", "uuid"},
-    {"data.Json", "json"},
-    {"data.Xml", "xml"},
-    {"data.VariableScaleDecimal", "numeric", Form::variable_decimal},
-    {"data.Bits", "varbit", Form::bits},
-    {"data.geometry.Point", "point", Form::point},
-}};
-
-// A record brings its own schema, so a name may come with any type.
-bool has_form(Type type, Form form) {
-  if (form == Form::plain || form == Form::zoned_timestamp) return type == Type::string;
-  if (form == Form::bits) return type == Type::bytes;
-  return form == Form::variable_decimal || form == Form::point ? type == Type::structure : serde::is_integer(type);
-}
 
 const LogicalType* logical_type(const Schema& schema, const Options& options) {
-  constexpr std::string_view prefix = "io.debezium.";
-  if (!options.is_debezium || !schema.name().starts_with(prefix)) return nullptr;
-  for (const LogicalType& type : debezium_types)
-    if (std::string_view(schema.name()).substr(prefix.size()) == type.name && has_form(schema.type(), type.form))
-      return &type;
-  return nullptr;
+  const LogicalType* type = options.is_debezium ? find_logical_type(schema) : nullptr;
+  return type != nullptr && type->postgres_type != nullptr ? type : nullptr;
 }
 
 bool is_sql_array(const Schema& schema, const Options& options) {
   if (schema.type() != Type::array || !schema.element()) return false;
   return !serde::is_container(schema.element().type()) || logical_type(schema.element(), options) != nullptr;
-}
-
-// The source sends a type without a mapping as the bytes of its text.
-bool holds_text(const Schema& bytes) {
-  const auto type = bytes.parameter(source_type_parameter);
-  return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&
-         !type->ends_with("BINARY");
 }
 
 // The type whose text a plain string or bytes holds, if it is PostgreSQL's own and needs no length.
@@ -109,18 +50,11 @@ std::optional<std::string> original_type(const Schema& schema, const Options& op
   return is_array ? name + "[]" : name;
 }
 
-// Nothing for bits of varying length.
-std::optional<std::size_t> fixed_length(const Schema& bits) {
-  const auto length = whole_number<std::size_t>(bits.parameter("length").value_or(""));
-  if (length == std::size_t{INT32_MAX} || bits.parameter(source_type_parameter).value_or("").ends_with("VARBIT"))
-    return std::nullopt;
-  return length;
-}
-
+// MySQL's TIME is a duration. A negative one fits an interval.
 void append_time(std::string& out, std::int64_t count, std::int64_t per_second) {
-  const std::int64_t seconds = floor_div(count, per_second);
-  fmt::format_to(std::back_inserter(out), "{:02}:{:02}:{:02}.{:09}", seconds / 3600, seconds / 60 % 60, seconds % 60,
-                 floor_mod(count, per_second) * (1000 * micro / per_second));
+  const std::int64_t seconds = std::abs(count / per_second);
+  fmt::format_to(std::back_inserter(out), "{}{:02}:{:02}:{:02}.{:09}", count < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
+                 std::abs(count % per_second) * (1000 * micro / per_second));
 }
 
 // `time` goes between the date and the era.
@@ -227,11 +161,8 @@ Result<void> append_string(std::string& out, std::string_view text, Kind kind) {
 }
 
 Result<void> append_variable_decimal(std::string& out, const Value& value) {
-  const auto number = value.size() == 2 && serde::is_integer(value[0].type()) && value[1].type() == Type::bytes
-                          ? serde::Decimal::from_bytes(value[1].as_string(), static_cast<int>(value[0].as_int()))
-                          : std::nullopt;
-  if (!number) return failure("it is no decimal number, or has too many digits");
-  out += number->to_string();
+  HW_ASSIGN(const serde::Decimal number, variable_decimal(value));
+  out += number.to_string();
   return {};
 }
 
@@ -313,6 +244,8 @@ Result<void> append_logical(std::string& out, const Value& value, const Schema& 
       if (kind == Kind::other) return append_point(out, value, schema);
       break;
     case Form::plain:
+    case Form::year:
+    case Form::geometry:
       break;
   }
   return append_plain(out, value, schema, kind, options);
@@ -363,7 +296,7 @@ Kind Target::kind_of(std::string_view output_function) {
 std::string column_type(const Schema& schema, const Options& options) {
   if (const LogicalType* type = logical_type(schema, options)) {
     const auto length = type->form == Form::bits ? fixed_length(schema) : std::nullopt;
-    return length ? fmt::format("bit({})", *length) : type->column_type;
+    return length ? fmt::format("bit({})", *length) : type->postgres_type;
   }
   if (const auto type = original_type(schema, options)) return *type;
   if (is_sql_array(schema, options)) return column_type(schema.element(), options) + "[]";
@@ -417,4 +350,4 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
   return {};
 }
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink::pg

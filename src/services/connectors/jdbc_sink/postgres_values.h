@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "services/connect/api/record.h"
-#include "services/connectors/postgres_sink/options.h"
+#include "services/connectors/jdbc_sink/options.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink::pg {
 
 // The type of a column, or of its elements, as far as it decides the text of a value.
 struct Target {
@@ -28,4 +28,4 @@ std::string column_type(const Schema& schema, const Options& options);
 Result<void> append_column_text(std::string& out, const Value& value, const Schema& schema, Target target,
                                 const Options& options);
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink::pg

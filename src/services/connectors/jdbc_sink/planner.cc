@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_sink/planner.h"
+#include "services/connectors/jdbc_sink/planner.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 namespace {
 
 using Action = Statement::Action;
@@ -119,4 +119,4 @@ void Planner::clear() {
   statement_count_ = 0;
 }
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -1,7 +1,7 @@
 // The keys of Confluent's and Debezium's JDBC sinks.
 #include "services/connectors/postgres/placeholder.h"
-#include "services/connectors/postgres_sink/options.h"
-#include "services/connectors/postgres_sink/sink.h"
+#include "services/connectors/jdbc_sink/options.h"
+#include "services/connectors/jdbc_sink/sink.h"
 
 namespace highwater::connect {
 namespace {
@@ -17,6 +17,7 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
                    "A column with this value keeps the one that it has."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
                    "How long such a record waits for a delete if its row is missing."},
+{"highwater.allow.rounding", boolean, unset, "Let MySQL round a value to the precision of its column."},
               });
   return keys;
 }
@@ -37,7 +38,7 @@ std::vector<ConfigKey> confluent_jdbc_keys() {
       {"table.types", unused, unset, "Any table or view is written."},
       {"mssql.use.merge.holdlock", unused, unset, "It is for SQL Server."},
       {"trim.sensitive.log", boolean, "false",
-       "Report a refused row without PostgreSQL's message, which may quote it."},
+       "Report a refused row without the server's message, which may quote it."},
       {"max.retries", unused, unset, "errors.retry.timeout decides."},
       {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
   });
@@ -58,7 +59,7 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       {"field.exclude.list", list, unset, "The FIELD or TOPIC:FIELD to leave out."},
       {"truncate.enabled", boolean, "false", "A truncate event empties the table."},
       {"schema.evolution", string, "none", "With basic, create tables and add columns.", "none,basic"},
-      {"quote.identifiers", boolean, "false", "With false, names are written in lower case."},
+      {"quote.identifiers", boolean, "false", "With false, PostgreSQL gets names in lower case."},
       {"use.time.zone", string, "UTC", "The zone of timestamp columns without one."},
       older_key("database.time_zone", "use.time.zone"),
       refused_key("collection.naming.strategy", "Use collection.name.format or the transform RegexRouter.",
@@ -82,28 +83,28 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
   return keys;
 }
 
-void validate_table_sink(Config& config) { postgres_sink::read_options(config); }
+void validate_table_sink(Config& config) { jdbc_sink::read_options(config); }
 
 OffsetUse table_offset_use(const Config& config) {
   Config validated = config;
   return {.purpose =
-              postgres_sink::read_options(validated).key_mode == postgres_sink::KeyMode::kafka ? "primary keys" : ""};
+              jdbc_sink::read_options(validated).key_mode == jdbc_sink::KeyMode::kafka ? "primary keys" : ""};
 }
 
 }  // namespace
 
-void add_postgres_sink_connectors(std::vector<ConnectorClass>& classes) {
+void add_jdbc_sink_connectors(std::vector<ConnectorClass>& classes) {
   classes.push_back({.name = "io.confluent.connect.jdbc.JdbcSinkConnector",
                      .task_class = "io.confluent.connect.jdbc.sink.JdbcSinkTask",
                      .keys = confluent_jdbc_keys(),
                      .validate = validate_table_sink,
-                     .start_sink = postgres_sink::start_sink,
+                     .start_sink = jdbc_sink::start_sink,
                      .offset_use = table_offset_use});
   classes.push_back({.name = "io.debezium.connector.jdbc.JdbcSinkConnector",
                      .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
                      .keys = debezium_jdbc_keys(),
                      .validate = validate_table_sink,
-                     .start_sink = postgres_sink::start_sink,
+                     .start_sink = jdbc_sink::start_sink,
                      .offset_use = table_offset_use});
 }
 

@@ -1,8 +1,8 @@
-#include "services/connectors/postgres_sink/statement.h"
-
 #include <doctest/doctest.h>
 
-namespace highwater::connect::postgres_sink {
+#include "services/connectors/jdbc_sink/postgres_sql.h"
+
+namespace highwater::connect::jdbc_sink::pg {
 namespace {
 
 std::string column_text(const Value& value, const Schema& schema, const Options& options = {}, Target target = {}) {
@@ -19,10 +19,10 @@ TEST_CASE("names stay names in every statement") {
     return Statement::plan(action, *table_of(record, options), record, schema, options);
   };
   const auto upsert = plan(Statement::Action::write, row);
-  CHECK(upsert->sql == R"(INSERT INTO "s"."t""" ("id", "a""; {0}") VALUES ($1, $2) ON CONFLICT ("id") )"
+  CHECK(change_sql(*upsert) == R"(INSERT INTO "s"."t""" ("id", "a""; {0}") VALUES ($1, $2) ON CONFLICT ("id") )"
                        R"(DO UPDATE SET "a""; {0}" = EXCLUDED."a""; {0}")");
   CHECK(create_table_sql(*upsert, options).contains(R"("a""; {0}" text DEFAULT 'it''s' NOT NULL, PRIMARY KEY ("id"))"));
-  CHECK(plan(Statement::Action::remove, {})->sql == R"(DELETE FROM "s"."t""" WHERE "id" = $1)");
+  CHECK(change_sql(*plan(Statement::Action::remove, {})) == R"(DELETE FROM "s"."t""" WHERE "id" = $1)");
 
   Parameters parameters;
   const Value with_zero = Value::structure({Value::int64(1), Value::string({"a\0b", 3})});
@@ -40,6 +40,8 @@ TEST_CASE("values become PostgreSQL's input text") {
   const Schema micros = Schema(Type::int64).with_name("io.debezium.time.MicroTimestamp");
   CHECK(column_text(Value::int64(1), micros, {.is_debezium = true}) == "1970-01-01 00:00:00.000001000+00:00:00");
   CHECK(column_text(Value::int64(1), micros) == "1");
+  const Schema duration = Schema(Type::int64).with_name("io.debezium.time.MicroTime");
+  CHECK(column_text(Value::int64(-1'500'000), duration, {.is_debezium = true}) == "-00:00:01.500000000");
   const Schema misnamed = Schema(Type::int32).with_name("io.debezium.data.Json");
   CHECK(column_text(Value::int32(7), misnamed, {.is_debezium = true}) == "7");
 }
@@ -77,4 +79,4 @@ TEST_CASE("the type of the column decides the text of a value") {
 }
 
 }  // namespace
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink::pg

@@ -1,15 +1,15 @@
-#include "services/connectors/postgres_sink/sink.h"
+#include "services/connectors/jdbc_sink/sink.h"
 
 #include <algorithm>
 #include <chrono>
 #include <vector>
 
 #include "foundation/base/try.h"
-#include "services/connectors/postgres_sink/database.h"
-#include "services/connectors/postgres_sink/missing_rows.h"
-#include "services/connectors/postgres_sink/planner.h"
+#include "services/connectors/jdbc_sink/dialect.h"
+#include "services/connectors/jdbc_sink/missing_rows.h"
+#include "services/connectors/jdbc_sink/planner.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 namespace {
 
 constexpr std::size_t max_statements = 1000;  // before a put(), which may add one for each record
@@ -26,7 +26,7 @@ class TableSink final : public SinkTask {
   TableSink(Options options, SinkContext& context) : options_(std::move(options)), context_(context) {}
 
   TaskResult<> connect() {
-    HW_ASSIGN(database_, Database::open(options_, context_));
+    HW_ASSIGN(database_, dialect_of(options_).open(options_, context_));
     return {};
   }
 
@@ -80,9 +80,10 @@ class TableSink final : public SinkTask {
       HW_ASSIGN(const Outcome outcome, write_transaction(unwritten_.first(count)));
       const std::optional<Refusal>& refusal = outcome.refusal;
       if (!refusal) {
-        note_missing_rows(unwritten_.first(count), outcome.unmatched);
-        unwritten_ = unwritten_.subspan(count);
-        limit = std::min(options_.batch_size, 2 * count);
+        const std::size_t written = count - outcome.deferred;
+        note_missing_rows(unwritten_.first(written), outcome.unmatched);
+        unwritten_ = unwritten_.subspan(written);
+        limit = std::min(options_.batch_size, 2 * written);
       } else if (count > 1 && refusal->index != 0) {
         limit = refusal->index.value_or(count / 2);
       } else {
@@ -117,7 +118,7 @@ class TableSink final : public SinkTask {
   Options options_;
   SinkContext& context_;
   Planner planner_{options_};
-  std::optional<Database> database_;
+  std::unique_ptr<Database> database_;
   std::vector<Change> changes_;
   std::span<const Change> unwritten_;  // of changes_; a repeated put() continues with them
   MissingRows missing_;
@@ -132,4 +133,4 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
   return sink;
 }
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -1,17 +1,16 @@
-// The SQL for records of one topic and one pair of schemas. Names are always quoted and values are parameters.
+// What records of one topic and one pair of schemas do to a table. Each dialect makes its SQL from that.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "services/connect/api/record.h"
-#include "services/connectors/postgres_sink/column_values.h"
+#include "services/connectors/jdbc_sink/options.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 
 struct Column {
   enum class Source : std::uint8_t { key, key_field, value_field, topic, partition, offset };
@@ -40,11 +39,13 @@ struct Statement {
   // Updates the row, but not the columns with these ascending indexes.
   Statement without(std::span<const std::size_t> omitted, const Options& options) const;
 
+  bool removes() const { return action == Action::remove || action == Action::truncate; }
+
   Action action = Action::write;
+  InsertMode mode = InsertMode::insert;  // of write and amend
   std::string table;            // quoted
-  std::vector<Column> columns;  // the parameters, keys first
+  std::vector<Column> columns;  // keys first
   std::size_t key_count = 0;
-  std::string sql;
   const Statement* complete = nullptr;  // the one that without() made this from, and which outlives it
 };
 
@@ -53,22 +54,12 @@ struct Change {
   const Record* record = nullptr;
   const Value* row = nullptr;
   const Statement* statement = nullptr;
+
+  // What is written to one of the statement's columns.
+  Value value_of(const Column& column, const Options& options) const;
 };
 
 // Quoted.
 Result<std::string> table_of(const Record& record, const Options& options);
 
-std::string create_table_sql(const Statement& statement, const Options& options);
-// The column admits null, because the table may have rows.
-std::string add_column_sql(const Statement& statement, const Column& column, const Options& options);
-
-// Each is followed by a zero byte in `text`.
-struct Parameters {
-  std::string text;
-  std::vector<std::optional<std::size_t>> starts;  // nothing for null
-};
-// `targets` are those of the statement's columns.
-Result<void> append_parameters(Parameters& parameters, const Change& change, std::span<const Target> targets,
-                               const Options& options);
-
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -1,11 +1,11 @@
-#include "services/connectors/postgres_sink/missing_rows.h"
+#include "services/connectors/jdbc_sink/missing_rows.h"
 
 #include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 namespace {
 
 constexpr std::size_t entry_overhead_bytes = 1024;
@@ -88,4 +88,4 @@ void MissingRows::erase(Place place) {
   waiting_.erase(place);
 }
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/postgres_sink/statement.h"
+#include "services/connectors/jdbc_sink/statement.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 
 class MissingRows {
  public:
@@ -52,4 +52,4 @@ class MissingRows {
   std::size_t bytes_ = 0;               // their sum
 };
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

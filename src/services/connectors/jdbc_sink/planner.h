@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/postgres_sink/statement.h"
+#include "services/connectors/jdbc_sink/statement.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 
 class Planner {
  public:
@@ -40,4 +40,4 @@ class Planner {
   std::size_t statement_count_ = 0;              // in planned_, with the updates
 };
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

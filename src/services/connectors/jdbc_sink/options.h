@@ -1,4 +1,4 @@
-// The settings of the PostgreSQL sink, from the keys of Confluent's or Debezium's JDBC sink.
+// The settings of the JDBC sink, from the keys of Confluent's or Debezium's JDBC sink.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 #include "services/connectors/jdbc/address.h"
 #include "services/datetime/time_zone.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 
 enum class InsertMode : std::uint8_t { insert, upsert, update };
 enum class KeyMode : std::uint8_t { none, kafka, record_key, record_value };
@@ -32,6 +32,7 @@ struct Options {
   bool creates_tables = false;
   bool adds_columns = false;
   bool keeps_case = true;
+  bool may_round = false;  // in MySQL; PostgreSQL always does
   std::size_t batch_size = 1;
   datetime::TimeZone zone;
 };
@@ -39,4 +40,4 @@ struct Options {
 // Rejects the keys that are wrong.
 Options read_options(Config& config);
 
-}  // namespace highwater::connect::postgres_sink
+}  // namespace highwater::connect::jdbc_sink

@@ -1,15 +1,22 @@
-#include "services/connectors/postgres_sink/database.h"
-
+// The sink's dialect for PostgreSQL. A transaction is one pipeline with unnamed statements and local settings, so it needs
+// nothing of an earlier session, and the server infers the types of its parameters from the columns as they are now.
 #include <fmt/core.h>
 
 #include <array>
+#include <map>
 #include <set>
 
 #include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "http/message.h"
+#include "services/connectors/jdbc_sink/dialect.h"
+#include "services/connectors/jdbc_sink/postgres_sql.h"
 
-namespace highwater::connect::postgres_sink {
+namespace highwater::connect::jdbc_sink {
 namespace {
 
+using pg::Parameters;
+using pg::Target;
 using Action = Statement::Action;
 
 constexpr int max_attempts = 3;
@@ -33,28 +40,57 @@ bool blames_data(std::string_view state) {
   return state.starts_with("22") || state.starts_with("23") || state == "54000" || state == "P0001";
 }
 
-// A table that does not fit is no fault of one record, so the error stays fatal, but it says which record needs it.
-std::unexpected<TaskError> at_record(TaskError error, const Record& record) {
-  if (error.is_retriable()) return std::unexpected(std::move(error));
-  const kafka::Received& origin = *record.origin;
-  return fatal(fmt::format("Cannot write the record at topic {}, partition {}, offset {}: {}", origin.topic,
-                           origin.partition, origin.offset, error.text));
-}
+class PostgresDatabase final : public Database {
+ public:
+  PostgresDatabase(const Options& options, postgres::Connection connection)
+      : options_(&options),
+        settings_(jdbc::transaction_settings(options.address)),
+        connection_(std::move(connection)) {}
 
-bool removes(const Statement& statement) {
-  return statement.action == Action::remove || statement.action == Action::truncate;
-}
+  TaskResult<Outcome> write(std::span<const Change> changes) override;
 
-}  // namespace
+ private:
+  struct Table {
+    std::map<std::string, Target> columns;  // none if the table is missing
+    std::string signature;                  // of the columns' names and types
+  };
 
-TaskResult<Database> Database::open(const Options& options, const TaskContext& context) {
-  HW_ASSIGN(postgres::Connection connection, jdbc::open_connection(options.address, context));
-  return Database(options, std::move(connection));
-}
+  // What a command of a pipeline is for.
+  struct Step {
+    std::optional<std::size_t> change;
+    bool needs_row = false;
+    bool checks_table = false;
+  };
+
+  struct Attempt {
+    Outcome outcome;
+    std::optional<TaskError> error;  // one that a changed table may explain
+  };
+
+  struct Prepared {
+    std::string sql;
+    std::vector<Target> targets;
+  };
+
+  TaskResult<Table> describe(const std::string& table);
+  TaskResult<> prepare(const Statement& statement);
+  TaskResult<bool> forget_changed_tables(std::span<const Change> changes);
+  TaskResult<Attempt> attempt(std::span<const Change> changes);
+  TaskResult<std::vector<Step>> send(std::span<const Change> changes);
+  TaskResult<Attempt> read_results(std::span<const Step> steps);
+
+  const Options* options_;
+  std::string settings_;
+  postgres::Connection connection_;
+  // As last described. A transaction commits only if its tables still have these signatures.
+  std::map<std::string, Table> tables_;
+  std::map<const Statement*, Prepared> prepared_;  // of the statements whose table is in tables_
+  Parameters parameters_;
+};
 
 // -- Tables --
 
-TaskResult<Database::Table> Database::describe(const std::string& table) {
+TaskResult<PostgresDatabase::Table> PostgresDatabase::describe(const std::string& table) {
   HW_ASSIGN(const postgres::Rows rows, connection_.query(fmt::format(columns_query, settings_, jdbc::literal(table))));
   Table described;
   for (int row = 0; row < rows.size(); ++row) {
@@ -66,23 +102,19 @@ TaskResult<Database::Table> Database::describe(const std::string& table) {
 }
 
 // A statement that removes from a table that is yet to be created gets no targets.
-TaskResult<> Database::prepare(const Statement& statement) {
+TaskResult<> PostgresDatabase::prepare(const Statement& statement) {
   HW_ASSIGN(Table table, describe(statement.table));
   const Statement& complete = statement.complete != nullptr ? *statement.complete : statement;
   std::string changes;
   if (table.columns.empty()) {
-    if (!options_->creates_tables)
-      return fatal(fmt::format("the table {} does not exist, and creating tables is disabled", statement.table));
-    if (removes(statement)) return {};
-    changes = create_table_sql(complete, *options_) + ";";
+    if (!options_->creates_tables) return missing_table(statement);
+    if (statement.removes()) return {};
+    changes = pg::create_table_sql(complete, *options_) + ";";
   }
   for (const Column& column : std::span(statement.columns).subspan(statement.key_count)) {
     if (table.columns.contains(column.name) || (table.columns.empty() && !options_->adds_columns)) continue;
-    if (!options_->adds_columns) {
-      return fatal(fmt::format("the table {} has no column {}, and adding columns is disabled", statement.table,
-                               postgres::quote_name(column.name)));
-    }
-    changes += add_column_sql(statement, column, *options_) + ";";
+    if (!options_->adds_columns) return missing_column(statement, postgres::quote_name(column.name));
+    changes += pg::add_column_sql(statement, column, *options_) + ";";
   }
   if (!changes.empty()) {
     // IF NOT EXISTS alone does not keep two tasks from creating a table at once.
@@ -91,35 +123,21 @@ TaskResult<> Database::prepare(const Statement& statement) {
     HW_ASSIGN(table, describe(statement.table));
   }
   tables_[statement.table] = table;
-  targets_[&statement];
-  for (auto& [known, targets] : targets_) {
+  prepared_[&statement].sql = pg::change_sql(statement);
+  for (auto& [known, prepared] : prepared_) {
     if (known->table != statement.table) continue;
-    targets.clear();
-    for (const Column& column : known->columns) targets.push_back(table.columns[column.name]);
+    prepared.targets.clear();
+    for (const Column& column : known->columns) prepared.targets.push_back(table.columns[column.name]);
   }
   for (const Column& column : std::span(statement.columns).first(statement.key_count)) {
     if (!tables_[statement.table].columns.contains(column.name))
-      return fatal(fmt::format("the table {} has no column {} for the primary key", statement.table,
-                               postgres::quote_name(column.name)));
-  }
-  return {};
-}
-
-TaskResult<> Database::prepare_all(std::span<const Change> changes) {
-  // Removals come second, because an insert among the changes may create their table.
-  for (const bool removals : {false, true}) {
-    std::set<const Statement*> seen;
-    for (const Change& change : changes) {
-      const Statement* statement = change.statement;
-      if (removes(*statement) != removals || targets_.contains(statement) || !seen.insert(statement).second) continue;
-      if (auto done = prepare(*statement); !done) return at_record(done.error(), *change.record);
-    }
+      return missing_key_column(statement, postgres::quote_name(column.name));
   }
   return {};
 }
 
 // Returns whether one has changed.
-TaskResult<bool> Database::forget_changed_tables(std::span<const Change> changes) {
+TaskResult<bool> PostgresDatabase::forget_changed_tables(std::span<const Change> changes) {
   std::set<std::string_view> seen;
   bool has_changed = false;
   for (const Change& change : changes) {
@@ -129,16 +147,17 @@ TaskResult<bool> Database::forget_changed_tables(std::span<const Change> changes
     if (table.signature == tables_[name].signature) continue;
     has_changed = true;
     tables_.erase(name);
-    std::erase_if(targets_, [&](const auto& entry) { return entry.first->table == name; });
+    std::erase_if(prepared_, [&](const auto& entry) { return entry.first->table == name; });
   }
   return has_changed;
 }
 
 // -- Transactions --
 
-TaskResult<Outcome> Database::write(std::span<const Change> changes) {
+TaskResult<Outcome> PostgresDatabase::write(std::span<const Change> changes) {
   for (int number = 1;; ++number) {
-    HW_TRY(prepare_all(changes));
+    HW_TRY(prepare_statements(changes, [&](const Statement& statement) {
+ return prepared_.contains(&statement) ? TaskResult<>() : prepare(statement); }));
     HW_ASSIGN(Attempt tried, attempt(changes));
     if (!tried.error && !tried.outcome.refusal) return std::move(tried.outcome);
     HW_ASSIGN(const bool has_changed, forget_changed_tables(changes));
@@ -149,20 +168,20 @@ TaskResult<Outcome> Database::write(std::span<const Change> changes) {
   }
 }
 
-TaskResult<Database::Attempt> Database::attempt(std::span<const Change> changes) {
+TaskResult<PostgresDatabase::Attempt> PostgresDatabase::attempt(std::span<const Change> changes) {
   parameters_.text.clear();
   parameters_.starts.clear();
   for (std::size_t index = 0; index < changes.size(); ++index) {
-    const auto targets = targets_.find(changes[index].statement);
-    if (targets == targets_.end()) continue;
-    const auto appended = append_parameters(parameters_, changes[index], targets->second, *options_);
+    const auto prepared = prepared_.find(changes[index].statement);
+    if (prepared == prepared_.end()) continue;
+    const auto appended = pg::append_parameters(parameters_, changes[index], prepared->second.targets, *options_);
     if (!appended) return Attempt{.outcome = {.refusal = Refusal{index, appended.error().text}}};
   }
   HW_ASSIGN(const std::vector<Step> steps, send(changes));
   return read_results(steps);
 }
 
-TaskResult<std::vector<Database::Step>> Database::send(std::span<const Change> changes) {
+TaskResult<std::vector<PostgresDatabase::Step>> PostgresDatabase::send(std::span<const Change> changes) {
   PGconn* native = connection_.native();
   const auto send_query = [&](const char* sql, std::span<const char* const> values) {
     return PQsendQueryParams(native, sql, static_cast<int>(values.size()), nullptr, values.data(), nullptr, nullptr, 0);
@@ -176,8 +195,8 @@ TaskResult<std::vector<Database::Step>> Database::send(std::span<const Change> c
   for (std::size_t index = 0; index < changes.size(); ++index) {
     const Statement* statement = changes[index].statement;
     if (statement != parsed) {
-      if (!targets_.contains(statement)) continue;
-      if (PQsendPrepare(native, "", statement->sql.c_str(), 0, nullptr) == 0) return connection_.lost();
+      if (!prepared_.contains(statement)) continue;
+      if (PQsendPrepare(native, "", prepared_[statement].sql.c_str(), 0, nullptr) == 0) return connection_.lost();
       steps.push_back({.change = index});
       tables.insert(statement->table);
       parsed = statement;
@@ -199,7 +218,7 @@ TaskResult<std::vector<Database::Step>> Database::send(std::span<const Change> c
   return steps;
 }
 
-TaskResult<Database::Attempt> Database::read_results(std::span<const Step> steps) {
+TaskResult<PostgresDatabase::Attempt> PostgresDatabase::read_results(std::span<const Step> steps) {
   Attempt tried;
   for (;;) {
     HW_ASSIGN(const postgres::Rows rows, connection_.next_result());
@@ -230,4 +249,28 @@ TaskResult<Database::Attempt> Database::read_results(std::span<const Step> steps
   return tried;
 }
 
-}  // namespace highwater::connect::postgres_sink
+Result<std::string> checked_name(std::string_view name, const Options& options) {
+  if (name.empty() || name.size() > postgres::max_name_bytes || name.contains('\0') || !is_utf8(name))
+    return failure(fmt::format("the name \"{}\" is not 1 to {} bytes of text", printable(name.substr(0, 200)),
+                               postgres::max_name_bytes));
+  return options.keeps_case ? std::string(name) : http::to_lower(name);
+}
+
+TaskResult<std::unique_ptr<Database>> open_database(const Options& options, const TaskContext& context) {
+  HW_ASSIGN(postgres::Connection connection, jdbc::open_connection(options.address, context));
+  return std::make_unique<PostgresDatabase>(options, std::move(connection));
+}
+
+}  // namespace
+
+const Dialect& postgres_dialect() {
+  static constexpr Dialect dialect{.max_columns = 1600,
+                                   .max_name_parts = 3,
+                                   .checked_name = checked_name,
+                                   .column_id = [](std::string_view name) { return std::string(name); },
+                                   .quote_name = postgres::quote_name,
+                                   .open = open_database};
+  return dialect;
+}
+
+}  // namespace highwater::connect::jdbc_sink

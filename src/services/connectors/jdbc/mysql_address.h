@@ -1,0 +1,38 @@
+// Where a JDBC connector finds MySQL or MariaDB: the URLs of MySQL's and of MariaDB's Connector/J.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/jdbc/url.h"
+#include "services/connectors/mysql/connection.h"
+
+namespace highwater::connect::jdbc {
+
+// A sink needs a server that takes writes, and sets its own sql_mode.
+enum class Access : std::uint8_t { read, write };
+
+// What a source makes of 0000-00-00.
+enum class ZeroDates : std::uint8_t { refuse, null, round };
+
+struct MysqlAddress {
+  std::vector<Endpoint> endpoints;  // tried in this order
+  mysql::Settings settings;         // without host and port
+  std::string session_variables;    // assignments for SET, each followed by a comma
+  bool creates_database = false;
+  ZeroDates zero_dates = ZeroDates::refuse;
+  bool has_booleans = false;  // TINYINT(1) and BIT(1)
+  bool years_are_dates = true;
+};
+
+bool is_mysql_url(std::string_view url);
+
+// From connection.url and the keys connection.NAME. No message quotes a value.
+Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds silence_limit);
+
+// The session has the time zone UTC and autocommit.
+TaskResult<mysql::Connection> open_connection(const MysqlAddress& address, Access access, const TaskContext& context);
+
+}  // namespace highwater::connect::jdbc

@@ -1,0 +1,69 @@
+#include "services/connectors/jdbc/url.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/utf8.h"
+#include "http/message.h"
+#include "http/url.h"
+#include "services/connectors/postgres/connection.h"
+
+namespace highwater::connect::jdbc {
+namespace {
+
+void read_properties(Config& config, const ParameterReader& read) {
+  for (const auto& [key, value] : config.values()) {
+    if (!key.starts_with(property_prefix)) continue;
+    const std::string_view name = std::string_view(key).substr(property_prefix.size());
+    if (is_in("url,user,username,password,attempts,backoff.ms,provider,restart.on.errors", name) ||
+        name.starts_with("pool."))
+      continue;
+    const auto acts = read(name, value);
+    if (!acts) config.reject(key, acts.error().text);
+    if (acts && !*acts) config.warn(key, "has no effect");
+  }
+}
+
+}  // namespace
+
+std::optional<std::vector<Endpoint>> parse_endpoints(std::string_view list, std::uint16_t default_port) {
+  std::vector<Endpoint> endpoints;
+  for (const std::string_view server : http::split_list(list)) {
+    const auto parsed = http::Url::parse(fmt::format("http://{}", server));
+    if (!parsed || !postgres::is_network_host(parsed->host)) return std::nullopt;
+    const bool has_port = server.contains(':') && !server.ends_with(']');
+    endpoints.push_back({parsed->host, has_port ? parsed->port : default_port});
+  }
+  if (endpoints.empty()) return std::nullopt;
+  return endpoints;
+}
+
+std::string url_decoded(std::string_view text) {
+  return http::unescape(replace_all(text, "+", " ")).value_or(std::string(text));
+}
+
+bool is_in(std::string_view list, std::string_view name) {
+  return std::ranges::count(http::split_list(list), name) > 0;
+}
+
+Result<void> read_parameters(Config& config, std::string_view query, Escapes escapes, const ParameterReader& read) {
+  read_properties(config, read);
+  std::string idle;
+  for (const std::string_view parameter : http::split_list(query, '&')) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    // It may be the rest of a password.
+    if (name == parameter && name != "ssl") {
+      return failure(escapes == Escapes::percent ? "a parameter has no value; write & in a value as %26"
+                                                 : "a parameter has no value; a value cannot contain &");
+    }
+    const std::string_view value = parameter.substr(std::min(parameter.size(), name.size() + 1));
+    HW_ASSIGN(const bool acts, read(name, escapes == Escapes::percent ? url_decoded(value) : std::string(value)));
+    if (!acts) idle += (idle.empty() ? "" : ", ") + printable(name);
+  }
+  if (!idle.empty()) config.warn(url_key, "has parameters without effect: " + idle);
+  return {};
+}
+
+}  // namespace highwater::connect::jdbc

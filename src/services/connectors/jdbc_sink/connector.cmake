@@ -1,0 +1,2 @@
+highwater_connector(jdbc_sink DEPS services/connectors/jdbc)
+highwater_parser_tests(services/connectors/jdbc_sink)

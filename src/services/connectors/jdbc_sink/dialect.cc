@@ -1,0 +1,37 @@
+#include "services/connectors/jdbc_sink/dialect.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+namespace highwater::connect::jdbc_sink {
+
+TaskResult<> prepare_statements(std::span<const Change> changes, const std::function<TaskResult<>(const Statement&)>& prepare) {
+  for (const bool removals : {false, true}) {
+    std::set<const Statement*> seen;
+    for (const Change& change : changes) {
+      if (change.statement->removes() != removals || !seen.insert(change.statement).second) continue;
+      auto done = prepare(*change.statement);
+      if (done) continue;
+      if (done.error().is_retriable()) return done;
+      const kafka::Received& origin = *change.record->origin;
+      return fatal(fmt::format("Cannot write the record at topic {}, partition {}, offset {}: {}", origin.topic,
+                               origin.partition, origin.offset, done.error().text));
+    }
+  }
+  return {};
+}
+
+std::unexpected<TaskError> missing_table(const Statement& statement) {
+  return fatal(fmt::format("the table {} does not exist, and creating tables is disabled", statement.table));
+}
+
+std::unexpected<TaskError> missing_key_column(const Statement& statement, std::string_view quoted) {
+  return fatal(fmt::format("the table {} has no column {} for the primary key", statement.table, quoted));
+}
+
+std::unexpected<TaskError> missing_column(const Statement& statement, std::string_view quoted) {
+  return fatal(fmt::format("the table {} has no column {}, and adding columns is disabled", statement.table, quoted));
+}
+
+}  // namespace highwater::connect::jdbc_sink

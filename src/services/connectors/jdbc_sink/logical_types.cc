@@ -1,0 +1,76 @@
+#include "services/connectors/jdbc_sink/logical_types.h"
+
+#include <array>
+
+#include "foundation/base/whole_number.h"
+
+namespace highwater::connect::jdbc_sink {
+namespace {
+
+// Enum and EnumSet are not MySQL's ENUM and SET, which would refuse a member that the source adds later.
+constexpr std::array<LogicalType, 22> debezium_types{{
+    {"time.Date", "date", "date", Form::date},
+    {"time.Time", "time", "time(6)", Form::time, 1000},
+    {"time.MicroTime", "time", "time(6)", Form::time, micro},
+    {"time.NanoTime", "time", "time(6)", Form::time, 1000 * micro},
+    {"time.Timestamp", "timestamp", "datetime(6)", Form::timestamp, 1000},
+    {"time.MicroTimestamp", "timestamp", "datetime(6)", Form::timestamp, micro},
+    {"time.NanoTimestamp", "timestamp", "datetime(6)", Form::timestamp, 1000 * micro},
+    {"time.MicroDuration", "interval", "bigint", Form::duration},
+    {"time.ZonedTimestamp", "timestamptz", "timestamp(6)", Form::zoned_timestamp},
+    {"time.Interval", "interval", "text"},
+    {"time.ZonedTime", "timetz", "varchar(32)"},
+    {"time.Year", nullptr, "year", Form::year},
+    {"data.Uuid", "uuid", "varchar(36)"},
+    {"data.Json", "json", "json"},
+    {"data.Xml", "xml", "longtext"},
+    {"data.Enum", nullptr, "text"},
+    {"data.EnumSet", nullptr, "text"},
+    {"data.VariableScaleDecimal", "numeric", "decimal(65,30)", Form::variable_decimal},
+    {"data.Bits", "varbit", "longblob", Form::bits},
+    {"data.geometry.Point", "point", "point", Form::point},
+    {"data.geometry.Geometry", nullptr, "geometry", Form::geometry},
+    {"data.geometry.Geography", nullptr, "geometry", Form::geometry},
+}};
+
+// A record brings its own schema, so a name may come with any type.
+bool has_form(Type type, Form form) {
+  if (form == Form::plain || form == Form::zoned_timestamp) return type == Type::string;
+  if (form == Form::bits) return type == Type::bytes;
+  const bool is_struct = form == Form::variable_decimal || form == Form::point || form == Form::geometry;
+  return is_struct ? type == Type::structure : serde::is_integer(type);
+}
+
+}  // namespace
+
+const LogicalType* find_logical_type(const Schema& schema) {
+  constexpr std::string_view prefix = "io.debezium.";
+  if (!schema.name().starts_with(prefix)) return nullptr;
+  for (const LogicalType& type : debezium_types)
+    if (std::string_view(schema.name()).substr(prefix.size()) == type.name && has_form(schema.type(), type.form))
+      return &type;
+  return nullptr;
+}
+
+bool holds_text(const Schema& bytes) {
+  const auto type = bytes.parameter(source_type_parameter);
+  return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&
+         !type->ends_with("BINARY");
+}
+
+std::optional<std::size_t> fixed_length(const Schema& bits) {
+  const auto length = whole_number<std::size_t>(bits.parameter("length").value_or(""));
+  if (length == std::size_t{INT32_MAX} || bits.parameter(source_type_parameter).value_or("").ends_with("VARBIT"))
+    return std::nullopt;
+  return length;
+}
+
+Result<serde::Decimal> variable_decimal(const Value& value) {
+  const auto number = value.size() == 2 && serde::is_integer(value[0].type()) && value[1].type() == Type::bytes
+                          ? serde::Decimal::from_bytes(value[1].as_string(), static_cast<int>(value[0].as_int()))
+                          : std::nullopt;
+  if (!number) return failure("it is no decimal number, or has too many digits");
+  return *number;
+}
+
+}  // namespace highwater::connect::jdbc_sink

@@ -1,0 +1,47 @@
+// Debezium's logical types, and the columns that each database has for them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "services/connect/api/record.h"
+
+namespace highwater::connect::jdbc_sink {
+
+inline constexpr std::string_view source_type_parameter = "__debezium.source.column.type";
+inline constexpr std::int64_t micro = 1'000'000;
+
+enum class Form : std::uint8_t {
+  plain,
+  date,
+  time,
+  timestamp,
+  zoned_timestamp,
+  duration,
+  variable_decimal,
+  bits,
+  point,
+  geometry,
+  year
+};
+
+struct LogicalType {
+  std::string_view name;  // after "io.debezium."
+  const char* postgres_type;  // null: as without the name
+  const char* mysql_type;
+  Form form = Form::plain;
+  std::int64_t per_second = 1;
+};
+
+// Null for any other schema.
+const LogicalType* find_logical_type(const Schema& schema);
+
+// The source sends a type without a mapping as the bytes of its text.
+bool holds_text(const Schema& bytes);
+// Nothing for bits of varying length.
+std::optional<std::size_t> fixed_length(const Schema& bits);
+Result<serde::Decimal> variable_decimal(const Value& value);
+
+}  // namespace highwater::connect::jdbc_sink

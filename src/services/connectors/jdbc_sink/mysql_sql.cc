@@ -1,0 +1,185 @@
+#include "services/connectors/jdbc_sink/mysql_sql.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/utf8.h"
+#include "services/connectors/mysql/quoting.h"
+
+namespace highwater::connect::jdbc_sink::my {
+namespace {
+
+using mysql::quote_name;
+using Action = Statement::Action;
+using Kind = Target::Kind;
+
+constexpr std::size_t usual_statement_bytes = 1 << 20;  // no row is added beyond it
+constexpr std::size_t max_deleted_rows = 200;           // with many more, the optimizer may scan the table
+constexpr std::size_t max_key_length = 255;             // Debezium's
+constexpr std::size_t max_index_bytes = 3072;           // InnoDB's
+constexpr std::size_t max_number_bytes = 32;
+
+// `pattern` has the quoted name as {0}.
+std::string joined(std::span<const Column> columns, const std::string& pattern, std::string_view separator = ", ") {
+  std::string text;
+  for (const Column& column : columns) {
+    if (!text.empty()) text += separator;
+    text += fmt::format(fmt::runtime(pattern), quote_name(column.name));
+  }
+  return text;
+}
+
+std::string upsert_tail(const Statement& statement, Uniqueness uniqueness, const mysql::Server& server) {
+  // VALUES() then gives a warning for each column.
+  const bool has_alias = server.is_mysql_since(80019);
+  const std::string given = has_alias ? "`new row`.{0}" : "VALUES({0})";
+  const std::string stored = replace_all(replace_all(statement.table, "{", "{{"), "}", "}}") + ".{0}";
+  const auto keys = std::span(statement.columns).first(statement.key_count);
+  std::string assignments = joined(std::span(statement.columns).subspan(keys.size()), "{0} = " + given);
+  if (uniqueness == Uniqueness::other_indexes || assignments.empty()) {
+    // SQL has no expression that raises an error, but a subquery with two rows does.
+    const std::string first = joined(keys.first(1), stored);
+    assignments = fmt::format("{0} = IF(IF({1}, 1, (SELECT 1 UNION ALL SELECT 2)), {2}, {2}){3}{4}", quote_name(keys[0].name),
+                              joined(keys, stored + " <=> " + given, " AND "), first, assignments.empty() ? "" : ", ", assignments);
+  }
+  return fmt::format("{} ON DUPLICATE KEY UPDATE {}", has_alias ? " AS `new row`" : "", assignments);
+}
+
+bool is_string_type(std::string_view type) {
+  return type.ends_with("text") || type.ends_with("blob") || type.starts_with("varbinary") || type == "json";
+}
+
+// Keys that differ only by case, accents or trailing spaces must stay different rows.
+std::string key_type(const std::string& type, std::size_t length, const mysql::Server& server) {
+  const Kind kind = Target::of(type).kind;
+  if (kind != Kind::text && !is_string_type(type)) return type;
+  if (kind == Kind::binary || !(server.is_mariadb() || server.is_mysql_since(80017))) return fmt::format("varbinary({})", kind == Kind::binary ? length : 4 * length);
+  return fmt::format("{} CHARACTER SET utf8mb4 COLLATE {}", is_string_type(type) ? fmt::format("varchar({})", length) : type,
+                     server.is_mariadb() ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin");
+}
+
+std::string default_clause(const Column& column, const std::string& type, const mysql::Server& server, const Options& options) {
+  const Value& preset = column.schema.default_value();
+  const Target target = Target::of(type);
+  std::string literal;
+  if (preset.is_null() || !append_literal(literal, preset, column.schema, target, options)) return {};
+  // Debezium sends the epoch for CURRENT_TIMESTAMP, and TIMESTAMP begins a second later.
+  if (target.kind == Kind::timestamp && (literal < "'1970-01-01 00:00:01" || literal > "'2038-01-19")) return {};
+  if (target.kind != Kind::geometry && !is_string_type(type)) return " DEFAULT " + literal;
+  if (!server.is_mariadb() && !server.is_mysql_since(80013)) return {};
+  // The servers store an expression as text, which keeps only ASCII without escapes intact.
+  const auto is_simple = [](char letter) { return letter >= ' ' && letter <= '~' && letter != '\\' && letter != '\''; };
+  if (preset.type() == Type::string && !std::ranges::all_of(preset.as_string(), is_simple)) {
+    literal = "CONVERT(";
+    mysql::append_bytes(literal, preset.as_string());
+    literal += " USING utf8mb4)";
+  }
+  return fmt::format(" DEFAULT ({})", literal);
+}
+
+std::string value_definition(const Column& column, std::string_view nullability, const mysql::Server& server, const Options& options) {
+  const std::string type = column_type(column.schema, options);
+  return fmt::format("{} {}{} {}{}", quote_name(column.name), type, Target::of(type).kind == Kind::text ? " CHARACTER SET utf8mb4" : "",
+                     nullability, default_clause(column, type, server, options));
+}
+
+}  // namespace
+
+ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness, const mysql::Server& server)
+    : statement_(&statement), targets_(std::move(targets)) {
+  const std::size_t keys = statement.key_count;
+  const std::size_t all = statement.columns.size();
+  const auto add_equations = [&](std::size_t from, std::size_t to, const char* first, const char* between) {
+    for (std::size_t i = from; i < to; ++i)
+      pieces_.push_back({fmt::format("{}{} = ", i == from ? first : between, quote_name(statement.columns[i].name)), i});
+  };
+  if (statement.action == Action::truncate) {
+    head_ = "TRUNCATE TABLE " + statement.table;
+  } else if (statement.action == Action::remove) {
+    head_ = fmt::format("DELETE FROM {} WHERE ", statement.table);
+    add_equations(0, keys, "", " AND ");
+    separator_ = " OR ";
+    max_rows_ = max_deleted_rows;
+  } else if (statement.mode == InsertMode::update) {
+    head_ = fmt::format("UPDATE {} SET {}", statement.table, keys == all ? joined(std::span(statement.columns).first(1), "{0} = {0}") : "");
+    add_equations(keys, all, "", ", ");
+    add_equations(0, keys, " WHERE ", " AND ");
+  } else {
+    head_ = fmt::format("INSERT INTO {} ({}) VALUES ", statement.table, joined(statement.columns, "{0}"));
+    for (std::size_t i = 0; i < all; ++i) pieces_.push_back({i == 0 ? "(" : ",", i});
+    row_end_ = ")";
+    separator_ = ",";
+    if (statement.mode == InsertMode::upsert) tail_ = upsert_tail(statement, uniqueness, server);
+    max_rows_ = SIZE_MAX;
+  }
+}
+
+Result<void> ChangeSql::append_row(std::string& sql, const Change& change, const Options& options) const {
+  for (const Piece& piece : pieces_) {
+    const Column& column = statement_->columns[piece.column];
+    sql += piece.text;
+    const auto appended = append_literal(sql, change.value_of(column, options), column.schema, targets_[piece.column], options);
+    if (!appended)
+      return failure(fmt::format("the field {} cannot be written: {}", printable(column.name), appended.error().text));
+  }
+  sql += row_end_;
+  return {};
+}
+
+ChangeSql::Built ChangeSql::build(std::string& sql, std::span<const Change> changes, std::size_t max_bytes, const Options& options) const {
+  sql = head_;
+  Built built;
+  for (const Change& change : changes) {
+    if (change.statement != statement_ || built.count == max_rows_) break;
+    const std::size_t end = sql.size();
+    if (built.count > 0 && end > usual_statement_bytes) break;
+    if (built.count > 0) sql += separator_;
+    auto appended = append_row(sql, change, options);
+    if (appended && sql.size() + tail_.size() > max_bytes) {
+      if (built.count > 0) {
+        sql.resize(end);
+        break;
+      }
+      appended = failure(fmt::format("its statement has over {} bytes; raise the server's max_allowed_packet", max_bytes));
+    }
+    if (!appended) {
+      sql.resize(end);
+      built.problem = std::move(appended.error().text);
+      break;
+    }
+    ++built.count;
+  }
+  sql += tail_;
+  return built;
+}
+
+std::string create_table_sql(const Statement& statement, const mysql::Server& server, const Options& options) {
+  const auto keys = std::span(statement.columns).first(statement.key_count);
+  const auto is_string = [&](const Column& key) { return is_string_type(column_type(key.schema, options)); };
+  const auto strings = static_cast<std::size_t>(std::ranges::count_if(keys, is_string));
+  const std::size_t other_bytes = std::min(max_index_bytes / 2, (keys.size() - strings) * max_number_bytes);
+  const std::size_t length = std::min(max_key_length, (max_index_bytes - other_bytes) / 4 / std::max<std::size_t>(strings, 1));
+  std::string parts;
+  for (const Column& key : keys)
+    parts += fmt::format("{} {} NOT NULL, ", quote_name(key.name), key_type(column_type(key.schema, options), length, server));
+  for (const Column& column : std::span(statement.columns).subspan(keys.size()))
+    parts += value_definition(column, column.schema.is_optional() ? "NULL" : "NOT NULL", server, options) + ", ";
+  if (keys.empty()) {
+    parts.resize(parts.size() - 2);
+  } else {
+    parts += fmt::format("PRIMARY KEY ({})", joined(keys, "{0}"));
+  }
+  return fmt::format("CREATE TABLE IF NOT EXISTS {} ({}) ENGINE=InnoDB", statement.table, parts);
+}
+
+std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns, const mysql::Server& server,
+                            const Options& options) {
+  std::string parts;
+  for (const Column* column : columns)
+    parts += (parts.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + value_definition(*column, "NULL", server, options);
+  return "ALTER TABLE " + statement.table + parts;
+}
+
+}  // namespace highwater::connect::jdbc_sink::my

@@ -1,0 +1,54 @@
+// Statements as MySQL's SQL. Names are always quoted, and values are literals. No I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "services/connectors/jdbc_sink/mysql_values.h"
+#include "services/connectors/jdbc_sink/statement.h"
+
+namespace highwater::connect::jdbc_sink::my {
+
+// ON DUPLICATE KEY UPDATE takes any unique index, so with others it could overwrite the row of another key.
+enum class Uniqueness : std::uint8_t { key_only, other_indexes };
+// The server's error when an upsert prevents that.
+inline constexpr unsigned other_row_error = 1242;
+
+// The SQL for consecutive changes of one statement: the head, rows with separators between them, and the tail.
+class ChangeSql {
+ public:
+  // `targets` are those of the statement's columns. The statement outlives the object.
+  ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness, const mysql::Server& server);
+
+  struct Built {
+    std::size_t count = 0;  // of the changes in the SQL
+    std::string problem;  // if not empty, why the next is a bad record
+  };
+  // Replaces `sql` with one statement of at most `max_bytes` for the first changes.
+  Built build(std::string& sql, std::span<const Change> changes, std::size_t max_bytes, const Options& options) const;
+
+ private:
+  Result<void> append_row(std::string& sql, const Change& change, const Options& options) const;
+
+  // The text before the literal of a column.
+  struct Piece {
+    std::string text;
+    std::size_t column = 0;
+  };
+
+  const Statement* statement_;
+  std::vector<Target> targets_;
+  std::string head_, separator_, row_end_, tail_;
+  std::vector<Piece> pieces_;
+  std::size_t max_rows_ = 1;
+};
+
+std::string create_table_sql(const Statement& statement, const mysql::Server& server, const Options& options);
+// The columns admit null, because the table may have rows.
+std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns, const mysql::Server& server,
+                            const Options& options);
+
+}  // namespace highwater::connect::jdbc_sink::my

@@ -1,0 +1,50 @@
+// Schemas as MySQL's column types, and values as its literals. Even in strict mode MySQL rounds and converts some
+// values without a warning, so each literal is made for the type of its column, and checked against it here.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "services/connect/api/record.h"
+#include "services/connectors/jdbc_sink/options.h"
+
+namespace highwater::connect::jdbc_sink::my {
+
+struct Target {
+  enum class Kind : std::uint8_t {
+    text,
+    enumeration,  // or a set
+    json,
+    binary,
+    geometry,
+    exact,  // integers and decimals
+    float32,
+    float64,
+    bit,
+    year,
+    date,
+    time,
+    datetime,
+    timestamp,
+  };
+
+  // From a type as SHOW COLUMNS gives it.
+  static Target of(std::string_view type);
+
+  Kind kind = Kind::text;
+  std::optional<int> scale;  // digits after the point
+  std::string type;
+  bool is_nullable = true;
+  bool is_key = false;  // never rounded, which would merge rows
+};
+
+// Without a length for keys and without a character set. Structs, maps and arrays become json.
+std::string column_type(const Schema& schema, const Options& options);
+
+// The session's time zone must be UTC. Fails if the column would hold another value; the error does not quote it.
+Result<void> append_literal(std::string& sql, const Value& value, const Schema& schema, const Target& target,
+                            const Options& options);
+
+}  // namespace highwater::connect::jdbc_sink::my

@@ -1,0 +1,30 @@
+// Statements as PostgreSQL's SQL. Names are always quoted and values are parameters.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "services/connectors/jdbc_sink/postgres_values.h"
+#include "services/connectors/jdbc_sink/statement.h"
+
+namespace highwater::connect::jdbc_sink::pg {
+
+// Its parameters are the statement's columns.
+std::string change_sql(const Statement& statement);
+std::string create_table_sql(const Statement& statement, const Options& options);
+// The column admits null, because the table may have rows.
+std::string add_column_sql(const Statement& statement, const Column& column, const Options& options);
+
+// Each is followed by a zero byte in `text`.
+struct Parameters {
+  std::string text;
+  std::vector<std::optional<std::size_t>> starts;  // nothing for null
+};
+// `targets` are those of the statement's columns.
+Result<void> append_parameters(Parameters& parameters, const Change& change, std::span<const Target> targets,
+                               const Options& options);
+
+}  // namespace highwater::connect::jdbc_sink::pg

@@ -1,2 +1,0 @@
-highwater_connector(postgres_sink DEPS services/connectors/jdbc)
-highwater_parser_tests(services/connectors/postgres_sink)
