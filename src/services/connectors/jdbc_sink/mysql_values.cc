@@ -93,7 +93,7 @@ class Literal {
   }
 
  private:
-  std::unexpected<Error> misfit(std::string_view what) const {
+  std::unexpected<Failure> misfit(std::string_view what) const {
     return failure(fmt::format("{} does not fit a column of type {}", what, target_.type.substr(0, 100)));
   }
 
@@ -115,8 +115,10 @@ class Literal {
       case Form::timestamp:
         if (is_count) break;
         return append_moment(moment_of(type.form == Form::time ? Meaning::duration : Meaning::wall_clock, value.as_int(), type.per_second));
-      case Form::variable_decimal:
-        return variable_decimal(value).and_then([&](const Decimal& number) { return append_number(number); });
+      case Form::variable_decimal: {
+        HW_ASSIGN(const Decimal number, variable_decimal(value));
+        return append_number(number);
+      }
       case Form::bits:
         return target_.kind == Kind::binary ? append_plain(value) : append_bits(value.as_string());
       case Form::point:

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
+#include "foundation/base/whole_number.h"
 #include "http/message.h"
+#include "services/connectors/mysql/quoting.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {
@@ -18,9 +21,12 @@ std::string without_semicolon(std::string_view sql) {
 }
 
 // A plain limit could end within the rows of one timestamp, and the next query would begin after them.
-std::string with_ties(const std::string& suffix) {
+void extend_limit_to_ties(Options& options) {
   const auto limit = Regex::compile(R"((?i)\b(?:LIMIT\s+(\d+)|FETCH\s+(?:FIRST|NEXT)\s+(\d+)\s+ROWS?\s+ONLY))");
-  return limit->replace_first(suffix, "FETCH FIRST $1$2 ROWS WITH TIES").value_or(suffix);
+  const char* replacement = options.address.mysql ? "" : "FETCH FIRST $1$2 ROWS WITH TIES";
+  if (const auto match = limit->search(options.suffix).value_or(std::nullopt); match && options.address.mysql)
+    options.row_limit = whole_number<std::int64_t>(match->groups[match->groups[1] ? 1 : 2].value_or("")).value_or(0);
+  options.suffix = limit->replace_first(options.suffix, replacement).value_or(options.suffix);
 }
 
 std::vector<Regex> read_patterns(Config& config, std::string_view key) {
@@ -55,7 +61,12 @@ ColumnChoice read_columns(Config& config, std::string_view name_key, std::string
 }
 
 void read_tables(Config& config, Options& options) {
-  options.schema_pattern = config.text("schema.pattern").empty() ? "%" : config.text("schema.pattern");
+  options.schema_pattern = config.text(options.pattern_key());
+  if (options.address.mysql && !config.text("schema.pattern").empty())
+    config.warn("schema.pattern", "has no effect with MySQL; use catalog.pattern");
+  if (!options.address.mysql && config.has("catalog.pattern"))
+    config.warn("catalog.pattern", "has no effect with PostgreSQL; connection.url names the database");
+  if (!options.address.mysql && options.schema_pattern.empty()) options.schema_pattern = "%";
   options.whitelist = config.list("table.whitelist");
   options.blacklist = config.list("table.blacklist");
   options.included = read_patterns(config, "table.include.list");
@@ -85,7 +96,7 @@ void read_mode(Config& config, Options& options) {
   if (config.has("timestamp.initial")) options.initial_time_ms = config.integer("timestamp.initial");
   options.delay_ms = config.integer("timestamp.delay.interval.ms");
   options.open_transaction_wait_ms = config.integer("highwater.open.transaction.wait.ms");
-  if (!options.is_bulk()) options.suffix = with_ties(options.suffix);
+  if (!options.is_bulk()) extend_limit_to_ties(options);
   if (!options.uses_time && options.initial_time_ms) config.warn("timestamp.initial", "needs a mode with timestamps");
   if (!options.uses_time && options.delay_ms > 0)
     config.warn("timestamp.delay.interval.ms", "needs a mode with timestamps");
@@ -103,6 +114,7 @@ NumericMapping read_numeric_mapping(const Config& config) {
 
 std::vector<std::string> TableName::spellings() const {
   const std::string quoted = postgres::quote_name(schema) + "." + postgres::quote_name(name);
+  if (database.empty()) return {full(), quoted, mysql::quote_name(schema, name)};
   return {full(), quoted, database + "." + full(), postgres::quote_name(database) + "." + quoted};
 }
 
@@ -113,6 +125,10 @@ bool TableName::is_named_by(const std::string& entry) const {
 const std::vector<std::string>& ColumnChoice::of(const TableName& table) const {
   const auto found = std::ranges::find_if(mappings, [&](const Mapping& known) { return matches(known.tables, table); });
   return found == mappings.end() ? columns : found->columns;
+}
+
+std::string Options::quote_name(std::string_view name) const {
+  return address.mysql ? mysql::quote_name(name) : postgres::quote_name(name);
 }
 
 bool Options::admits(const TableName& table) const {
@@ -145,6 +161,10 @@ Options read_options(Config& config) {
     options.zone = *zone;
   } else {
     config.reject("db.timezone", zone.error().text);
+  }
+  if (options.address.mysql && std::exchange(options.numeric_mapping, NumericMapping::none) != NumericMapping::none) {
+    config.warn(config.has("numeric.mapping") ? "numeric.mapping" : "numeric.precision.mapping",
+                "has no effect with MySQL, as in Confluent's source; cast the column in a query");
   }
   read_tables(config, options);
   read_mode(config, options);

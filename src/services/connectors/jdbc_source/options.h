@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "foundation/regex/regex.h"
@@ -14,9 +15,9 @@
 namespace highwater::connect::jdbc_source {
 
 struct TableName {
-  std::string schema;
+  std::string schema;  // in MySQL, the database
   std::string name;
-  std::string database;
+  std::string database;  // empty in MySQL
 
   std::string full() const { return schema + "." + name; }
   // SCHEMA.TABLE and DATABASE.SCHEMA.TABLE, plain and quoted. Which one Confluent's source uses depends on its driver.
@@ -45,6 +46,7 @@ struct Options {
   std::string topic_prefix;
   std::string query;   // empty: tables are read
   std::string suffix;  // of each query
+  std::int64_t row_limit = 0;  // taken out of it for MySQL, which has no WITH TIES; 0: none
 
   std::string schema_pattern;  // for LIKE
   std::string relation_kinds;  // as in pg_class.relkind
@@ -68,6 +70,8 @@ struct Options {
   datetime::TimeZone zone;
 
   bool is_bulk() const { return !uses_time && !uses_id; }
+  const char* pattern_key() const { return address.mysql ? "catalog.pattern" : "schema.pattern"; }
+  std::string quote_name(std::string_view name) const;
   bool admits(const TableName& table) const;
 };
 

@@ -50,6 +50,10 @@ std::optional<std::pair<Form, Schema>> mapping_of(const ResultColumn& column, co
       {"time", {Form::time, Type::time}},          {"timetz", {Form::time, Type::time}},
       {"timestamp", {Form::timestamp, timestamp}}, {"timestamptz", {Form::instant, timestamp}}};
   if (const auto found = types.find(column.type); found != types.end()) return found->second;
+  const std::map<std::string_view, std::pair<Form, Type>> mysql_types{
+      {"int1", {Form::integer, Type::int8}}, {"blob", {Form::bytes, Type::bytes}}, {"flag", {Form::flag, Type::boolean}},
+      {"year", {Form::year, Type::date}}, {"duration", {Form::duration, Type::time}}};
+  if (const auto found = mysql_types.find(column.type); options.address.mysql && found != mysql_types.end()) return found->second;
   if (column.type == "numeric")
     return std::pair(Form::numeric, numeric_schema(column.modifier, options.numeric_mapping));
   if (column.type == "bit" && column.modifier == 1) return std::pair(Form::boolean, Type::boolean);
@@ -104,6 +108,11 @@ std::optional<std::int64_t> parse_instant(std::string_view text, const datetime:
   return (zone.to_utc(floor_div(*time_us, 1000)) * 1000) + floor_mod(*time_us, 1000);
 }
 
+bool is_calendar_date(std::string_view text) {
+  const auto days = postgres::parse_days(text);
+  return days && text.starts_with(datetime::format_iso_date(*days));
+}
+
 std::int64_t to_local_us(std::int64_t time_us, const datetime::TimeZone& zone) {
   return time_us + (std::int64_t{zone.offset_at(floor_div(time_us, 1000))} * 1'000'000);
 }
@@ -131,19 +140,33 @@ Result<TypedValue> RowFormat::read(std::span<const Cell> cells) {
   Value* item = row.mutable_items().data();
   for (Field& field : fields_) {
     if (const Cell& cell = cells[field.column]) {
-      auto value = parse(field, *cell);
+      auto value = options_->address.mysql ? parse_mysql(field, *cell) : parse(field, *cell);
       if (!value) {
-        return failure(fmt::format("the value of the column {} does not fit {}", printable(columns_[field.column].name),
-                                   field.schema.to_string()));
+        return failure(fmt::format("the value of the column {} does not fit {}{}", printable(columns_[field.column].name),
+                                   field.schema.to_string(), cell->starts_with("0000") ? "; see zeroDateTimeBehavior" : ""));
       }
       *item = std::move(*value);
-    } else if (!field.schema.is_optional()) {
+    }
+    if (item->is_null() && !field.schema.is_optional()) {
       field.schema = field.schema.optional();
       make_schema();
     }
     ++item;
   }
   return TypedValue{schema_, std::move(row)};
+}
+
+std::optional<Value> RowFormat::parse_mysql(const Field& field, std::string_view text) const {
+  const Form form = field.form;
+  // The query widens a FLOAT, whose own text has only six digits.
+  if (field.schema.type() == Type::float32)
+    return whole_number<double>(text).transform([](double number) { return Value::float32(static_cast<float>(number)); });
+  if (form != Form::date && form != Form::timestamp && form != Form::instant && form != Form::year) return parse(field, text);
+  if (form == Form::year ? text != "0000" : is_calendar_date(text)) return parse(field, text);
+  const jdbc::ZeroDates zero_dates = options_->address.mysql->zero_dates;
+  if (zero_dates == jdbc::ZeroDates::refuse || text.find_first_not_of("0-:. ") != std::string_view::npos) return std::nullopt;
+  if (zero_dates == jdbc::ZeroDates::null) return Value();
+  return parse(field, form == Form::year ? "0001" : "0001-01-01 00:00:00");
 }
 
 std::optional<Value> RowFormat::parse(const Field& field, std::string_view text) const {
@@ -175,6 +198,17 @@ std::optional<Value> RowFormat::parse(const Field& field, std::string_view text)
       if (!time_us) return std::nullopt;
       const bool is_midnight = text == "24:00:00";
       return Value::time((is_midnight ? *time_us : floor_mod(*time_us, postgres::us_per_day)) / 1000);
+    }
+    case Form::bytes:
+      return Value::bytes(text);
+    case Form::flag:
+      return text == "0" || text == "1" ? std::optional(Value::boolean(text == "1")) : std::nullopt;
+    case Form::year:
+      return integer_of(type, postgres::parse_days(fmt::format("{}-01-01", text)));
+    case Form::duration: {
+      const auto time_us = postgres::parse_time(text);
+      if (!time_us || text.starts_with('-') || *time_us > postgres::us_per_day) return std::nullopt;
+      return Value::time(*time_us / 1000);
     }
     case Form::timestamp:
     case Form::instant:

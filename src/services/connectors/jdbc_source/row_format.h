@@ -15,7 +15,7 @@ namespace highwater::connect::jdbc_source {
 
 struct ResultColumn {
   std::string name;
-  std::string type;            // pg_type.typname, but "text" for an enum
+  std::string type;            // pg_type.typname, but "text" for an enum; see also mysql_column()
   std::int32_t modifier = -1;  // of money: the digits of its fraction
   bool is_required = false;
   bool is_serial = false;
@@ -31,6 +31,11 @@ using Cell = std::optional<std::string_view>;
 std::optional<std::int64_t> parse_instant(std::string_view text, const datetime::TimeZone& zone);
 std::int64_t to_local_us(std::int64_t time_us, const datetime::TimeZone& zone);
 
+// MySQL also stores this date, one with a month or day of 0, and on request the 31st of any month.
+inline constexpr std::string_view zero_date = "0000-00-00";
+// Of text that begins with YYYY-MM-DD.
+bool is_calendar_date(std::string_view text);
+
 // How a column's text is read.
 enum class Form : std::uint8_t {
   text,
@@ -43,7 +48,12 @@ enum class Form : std::uint8_t {
   date,
   time,
   timestamp,
-  instant
+  instant,
+  // Only from MySQL.
+  bytes,
+  flag,
+  year,
+  duration,
 };
 
 class RowFormat {
@@ -65,6 +75,7 @@ class RowFormat {
   };
 
   std::optional<Value> parse(const Field& field, std::string_view text) const;
+  std::optional<Value> parse_mysql(const Field& field, std::string_view text) const;
   void make_schema();
 
   std::string schema_name_;

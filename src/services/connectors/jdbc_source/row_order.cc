@@ -55,14 +55,14 @@ Result<void> RowOrder::find_time(std::span<const ResultColumn> columns, const Ta
     HW_ASSIGN(const ResultColumn* const column, column_named(columns, name));
     const bool has_zone = column->type == "timestamptz";
     if (!has_zone && column->type != "timestamp")
-      return failure(fmt::format("its column {} is of type {}, not timestamp or timestamptz", name, column->type));
+      return failure(fmt::format("its column {} is of type {}, not {}", name, column->type, options_->address.mysql ? "datetime or timestamp" : "timestamp or timestamptz"));
     if (!list.empty() && has_zone != has_zone_) return failure("its timestamp columns differ in their types");
     has_zone_ = has_zone;
     is_required = is_required || column->is_required;
     std::int64_t unit_us = 1;
     for (int digits = column->modifier; digits >= 0 && digits < 6; ++digits) unit_us *= 10;
     time_unit_us_ = std::max(time_unit_us_, unit_us);
-    list += (list.empty() ? "" : ", ") + postgres::quote_name(column->name);
+    list += (list.empty() ? "" : ", ") + options_->quote_name(column->name);
   }
   if (!is_required && options_->requires_not_null && !table.name.empty()) return admits_null(list);
   time_ = names.size() == 1 ? list : fmt::format("coalesce({})", list);
@@ -75,10 +75,10 @@ Result<void> RowOrder::find_id(std::span<const ResultColumn> columns, const Tabl
   if (names.size() > 1) return failure("only one column can be the incrementing one");
   if (names.empty() && serial == columns.end()) return failure("it has no serial column; set incrementing.column.name");
   HW_ASSIGN(const ResultColumn* const column, column_named(columns, names.empty() ? serial->name : names.front()));
-  if (column->type != "int2" && column->type != "int4" && column->type != "int8" && column->type != "numeric")
+  if (!jdbc::is_in("int1,int2,int4,int8,numeric", column->type))
     return failure(fmt::format("its column {} is of type {}, not an integer", column->name, column->type));
   id_column_ = *column;
-  id_ = postgres::quote_name(column->name);
+  id_ = options_->quote_name(column->name);
   if (!column->is_required && options_->requires_not_null && !table.name.empty()) return admits_null(id_);
   return {};
 }
@@ -91,14 +91,21 @@ std::string RowOrder::time_literal(std::int64_t stored_us) const {
                      has_zone_ ? " AT TIME ZONE 'UTC'" : "");
 }
 
-std::string RowOrder::time_condition(const Position& from, std::int64_t bound_us) const {
-  const auto stored = [&](std::int64_t time_us) { return has_zone_ ? time_us : to_local_us(time_us, options_->zone); };
+std::int64_t RowOrder::stored_time(std::int64_t time_us) const {
+  return has_zone_ ? time_us : to_local_us(time_us, options_->zone);
+}
+
+std::int64_t RowOrder::stored_end(std::int64_t bound_us) const {
   // The local times of the hour before the clocks go back will occur again.
-  const std::int64_t end = std::min(stored(bound_us), stored(bound_us + us_per_hour) - us_per_hour);
+  const std::int64_t end = std::min(stored_time(bound_us), stored_time(bound_us + us_per_hour) - us_per_hour);
   // A later row may be rounded down to the start of the current unit.
-  std::string condition = fmt::format("{} < {}", time_, time_literal(end - floor_mod(end, time_unit_us_)));
+  return end - floor_mod(end, time_unit_us_);
+}
+
+std::string RowOrder::time_condition(const Position& from, std::int64_t bound_us) const {
+  std::string condition = fmt::format("{} < {}", time_, time_literal(stored_end(bound_us)));
   if (!from.time_us) return condition;
-  const std::string start = time_literal(stored(*from.time_us));
+  const std::string start = time_literal(stored_time(*from.time_us));
   if (!options_->uses_id || from.id == null_id) return fmt::format("{} AND {} > {}", condition, time_, start);
   condition += fmt::format(" AND {} >= {}", time_, start);
   if (from.id) condition += fmt::format(" AND ({0} > {1} OR {2} > {3} OR {2} IS NULL)", time_, start, id_, *from.id);
@@ -115,6 +122,11 @@ std::string RowOrder::query(const std::string& relation, const Position& from, s
 
 std::optional<Position> RowOrder::position_of(Cell time, Cell id) const {
   Position position;
+  if (time && options_->address.mysql && !is_calendar_date(*time)) {
+    // The zero date sorts first, and MySQL has no times in the year 0.
+    if (!time->starts_with(zero_date)) return std::nullopt;
+    time = "0000-01-01 00:00:00";
+  }
   if (time) position.time_us = parse_instant(*time, has_zone_ ? datetime::TimeZone() : options_->zone);
   if (options_->uses_id) position.id = id ? whole_number<std::int64_t>(*id) : null_id;
   if (position.time_us.has_value() != options_->uses_time || position.id.has_value() != options_->uses_id)

@@ -19,7 +19,15 @@ class RowOrder {
   const ResultColumn& id_column() const { return id_column_; }
   bool has_zone() const { return has_zone_; }
 
-  // The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more columns.
+  // Expressions. "NULL" if the mode has none.
+  const std::string& time_sql() const { return time_; }
+  const std::string& id_sql() const { return id_; }
+  // An instant as the columns hold it.
+  std::int64_t stored_time(std::int64_t time_us) const;
+  // The first stored time that a row can still get after the instant `bound_us`.
+  std::int64_t stored_end(std::int64_t bound_us) const;
+
+  // For PostgreSQL. The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more columns.
   std::string query(const std::string& relation, const Position& from, std::int64_t bound) const;
   // From those two. Nothing if a position cannot hold them.
   std::optional<Position> position_of(Cell time, Cell id) const;

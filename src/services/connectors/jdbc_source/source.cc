@@ -1,13 +1,14 @@
 #include "services/connectors/jdbc_source/source.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <map>
 
 #include "foundation/base/try.h"
 #include "foundation/crypto/crc32c.h"
-#include "services/connectors/jdbc_source/catalog.h"
-#include "services/connectors/jdbc_source/table_reader.h"
+#include "services/connectors/jdbc_source/dialect.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {
@@ -21,30 +22,23 @@ std::int64_t clock_ms() {
 
 class QuerySource final : public SourceTask {
  public:
-  QuerySource(Options options, SourceContext& context) : options_(std::move(options)), context_(context) {}
+  QuerySource(Options options, SourceContext& context) : options_(std::move(options)), context_(context), database_((options_.address.mysql ? mysql_database : postgres_database)(options_, context)) {}
 
   TaskResult<> start() {
     if (!options_.query.empty()) {
       search_at_ms_ = INT64_MAX;
       if (context_.task_index() != 0) return {};
-      HW_ASSIGN(TableReader reader, TableReader::create({}, options_, context_));
-      readers_.emplace("", std::move(reader));
+      HW_ASSIGN(readers_[""], make_reader({}));
     }
-    HW_TRY(connect());
-    HW_ASSIGN(const postgres::Rows standby, connection_->query("SELECT pg_is_in_recovery()"));
-    if (standby.flag(0, 0) && !options_.is_bulk() && options_.delay_ms == 0) {
-      context_.log().warn(
-          "The server is a standby, which does not show the primary's open transactions. Rows that "
-          "commit late are not read; use timestamp.delay.interval.ms, or the primary");
-    }
-    return {};
+    HW_TRY(database_->connect());
+    return database_->check_server();
   }
 
   TaskResult<> poll(SourceBatch& batch) override {
     polled_ms_ = clock_ms();
     if (active_ == nullptr) HW_TRY(begin_pass(batch));
     if (active_ == nullptr) return {};
-    HW_ASSIGN(const bool goes_on, active_->read(*connection_, batch, polled_ms_));
+    HW_ASSIGN(const bool goes_on, active_->read(batch, polled_ms_));
     polled_ms_ = clock_ms();
     if (!goes_on) active_ = nullptr;
     return {};
@@ -53,27 +47,38 @@ class QuerySource final : public SourceTask {
   void keep_alive() override {
     if (active_ == nullptr || clock_ms() - polled_ms_ < longest_hold_ms) return;
     active_ = nullptr;
-    connection_.reset();
+    database_->disconnect();
   }
 
  private:
-  TaskResult<> connect() {
-    if (connection_) return {};
-    HW_ASSIGN(connection_, jdbc::open_connection(options_.address, context_));
+  TaskResult<std::unique_ptr<TableReader>> make_reader(TableName table) {
+    auto reader = database_->make_reader(std::move(table));
+    HW_TRY(reader->load_offset());
+    return reader;
+  }
+
+  TaskResult<> check_topics(const std::vector<TableName>& tables) const {
+    std::map<std::string_view, std::string_view> schemas;
+    for (const TableName& table : tables) {
+      if (const auto [other, is_new] = schemas.emplace(table.name, table.schema); !is_new) {
+        return fatal(fmt::format("the tables {}.{} and {} would share a topic; set {} or a table list",
+                                 other->second, table.name, table.full(), options_.pattern_key()));
+      }
+    }
     return {};
   }
 
   TaskResult<> begin_pass(SourceBatch& batch) {
     if (polled_ms_ >= search_at_ms_) HW_TRY(search_tables());
-    const auto next = std::ranges::min_element(readers_, {}, [](const auto& entry) { return entry.second.due_ms(); });
-    if (next == readers_.end() || next->second.due_ms() > polled_ms_) {
-      const std::int64_t wake_ms = std::min(search_at_ms_, next == readers_.end() ? INT64_MAX : next->second.due_ms());
+    const auto next = std::ranges::min_element(readers_, {}, [](const auto& entry) { return entry.second->due_ms(); });
+    if (next == readers_.end() || next->second->due_ms() > polled_ms_) {
+      const std::int64_t wake_ms = std::min(search_at_ms_, next == readers_.end() ? INT64_MAX : next->second->due_ms());
       batch.idle_time = wake_ms == INT64_MAX ? Milliseconds::max() : Milliseconds(wake_ms - polled_ms_);
       return {};
     }
-    HW_TRY(connect());
-    HW_ASSIGN(const bool goes_on, next->second.begin(*connection_, batch, polled_ms_));
-    if (goes_on) active_ = &next->second;
+    HW_TRY(database_->connect());
+    HW_ASSIGN(const bool goes_on, next->second->begin(batch, polled_ms_));
+    if (goes_on) active_ = next->second.get();
     report_obstacle();
     return {};
   }
@@ -87,21 +92,21 @@ class QuerySource final : public SourceTask {
   }
 
   TaskResult<> search_tables() {
-    HW_TRY(connect());
-    HW_ASSIGN(const std::vector<TableName> tables, list_tables(*connection_, options_));
+    HW_TRY(database_->connect());
+    HW_ASSIGN(const std::vector<TableName> tables, database_->list_tables());
+    HW_TRY(check_topics(tables));
     search_at_ms_ = polled_ms_ + std::max<std::int64_t>(1, options_.table_poll_interval_ms);
-    std::map<std::string, TableReader> readers;
+    std::map<std::string, std::unique_ptr<TableReader>> readers;
     for (const TableName& table : tables) {
       if (!is_ours(table) || readers.insert(readers_.extract(table.full())).inserted) continue;
-      HW_ASSIGN(TableReader reader, TableReader::create(table, options_, context_));
-      readers.emplace(table.full(), std::move(reader));
+      HW_ASSIGN(readers[table.full()], make_reader(table));
       context_.log().info("Reading the table {}", table.full());
     }
     readers_ = std::move(readers);
-    unmatched_ = tables.empty() ? "No table matches the table lists, schema.pattern and table.types" : "";
+    unmatched_ = tables.empty() ? fmt::format("No table matches the table lists, {} and table.types", options_.pattern_key()) : "";
     for (const std::string& entry : options_.whitelist) {
       if (std::ranges::none_of(tables, [&](const TableName& table) { return table.is_named_by(entry); }))
-        unmatched_ = "No table matches " + entry + " in table.whitelist; see also schema.pattern and table.types";
+        unmatched_ = fmt::format("No table matches {} in table.whitelist; see also {} and table.types", entry, options_.pattern_key());
     }
     report_obstacle();
     return {};
@@ -109,15 +114,15 @@ class QuerySource final : public SourceTask {
 
   void report_obstacle() {
     const auto held =
-        std::ranges::find_if(readers_, [](const auto& entry) { return !entry.second.obstacle().empty(); });
-    context_.report_waiting(held != readers_.end() ? held->second.obstacle() : unmatched_);
+        std::ranges::find_if(readers_, [](const auto& entry) { return !entry.second->obstacle().empty(); });
+    context_.report_waiting(held != readers_.end() ? held->second->obstacle() : unmatched_);
   }
 
   Options options_;
   SourceContext& context_;
-  std::optional<postgres::Connection> connection_;
-  std::map<std::string, TableReader> readers_;  // by SCHEMA.TABLE
-  TableReader* active_ = nullptr;               // the one with a pass on connection_
+  std::unique_ptr<Database> database_;
+  std::map<std::string, std::unique_ptr<TableReader>> readers_;  // by SCHEMA.TABLE
+  TableReader* active_ = nullptr;               // the one with a pass on the connection
   std::int64_t search_at_ms_ = 0;
   std::int64_t polled_ms_ = 0;
   std::string unmatched_;

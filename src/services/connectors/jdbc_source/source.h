@@ -1,4 +1,4 @@
-// Polls PostgreSQL's tables, or one query, for new rows. Each task finds its share of the tables itself.
+// Polls a database's tables, or one query, for new rows. Each task finds its share of the tables itself.
 #pragma once
 
 #include <memory>

@@ -1,43 +1,56 @@
 // Polls one table, or the query. Each pass is one transaction. Its rows are taken from the socket one by one, so memory
-// does not depend on their number. After an error, neither the reader nor the connection may be used.
+// does not depend on their number. A dialect finds the rows that are safe to read; this class turns them into batches
+// and offsets. After an error, neither the reader nor the connection may be used.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "services/connectors/jdbc_source/late_commits.h"
-#include "services/connectors/jdbc_source/numbering.h"
 #include "services/connectors/jdbc_source/row_order.h"
 
 namespace highwater::connect::jdbc_source {
 
 class TableReader {
  public:
-  // `table` has no name for the query.
-  static TaskResult<TableReader> create(TableName table, const Options& options, SourceContext& context);
+  virtual ~TableReader() = default;
+
+  // Call it once, before the first pass.
+  TaskResult<> load_offset();
 
   std::int64_t due_ms() const { return due_ms_; }
   // Why its rows are held back; usually empty.
   const std::string& obstacle() const { return obstacle_; }
 
   // Each returns whether the pass goes on. The connection is the reader's until it does not.
-  TaskResult<bool> begin(postgres::Connection& connection, SourceBatch& batch, std::int64_t now_ms);
-  TaskResult<bool> read(postgres::Connection& connection, SourceBatch& batch, std::int64_t now_ms);
+  TaskResult<bool> begin(SourceBatch& batch, std::int64_t now_ms);
+  TaskResult<bool> read(SourceBatch& batch, std::int64_t now_ms);
 
- private:
+ protected:
+  // `table` has no name for the query.
   TableReader(TableName table, const Options& options, SourceContext& context);
 
-  TaskResult<> describe(postgres::Connection& connection);
-  TaskResult<std::optional<std::int64_t>> highest_new_id(postgres::Connection& connection, SourceBatch& batch);
-  TaskResult<std::optional<std::int64_t>> current_time(postgres::Connection& connection, SourceBatch& batch);
-  TaskResult<std::optional<std::int64_t>> safe_bound(postgres::Connection& connection, SourceBatch& batch,
-                                                     std::int64_t now_ms);
-  // Puts the next row into row_ and cells_. False at the end.
-  TaskResult<bool> fetch(postgres::Connection& connection);
-  TaskResult<> append_row(const std::optional<Position>& position, SourceBatch& batch);
+  // Begins the transaction and sends the query, unless there is nothing to read.
+  virtual TaskResult<bool> start_query(SourceBatch& batch, std::int64_t now_ms) = 0;
+  // Puts the next row into cells_, which stay valid until the next call. False at the end.
+  virtual TaskResult<bool> fetch() = 0;
+  virtual TaskResult<> commit() = 0;
+  // The offset's storage_member; empty for none.
+  virtual std::string storage_text() const = 0;
+  virtual void restore_storage(const std::string& text) = 0;
+
+  // Makes format_ and order_. Returns whether the columns have changed.
+  TaskResult<bool> adopt_columns(std::vector<ResultColumn> columns);
+  // From the text of the server's time in UTC. Rows are read only before the result.
+  TaskResult<std::int64_t> time_bound(std::string_view now, SourceBatch& batch);
+  // Looks again sooner than usual, and after a while names the obstacle.
+  void wait_for(std::string_view obstacle, std::int64_t waited_ms, std::int64_t now_ms);
+  std::unexpected<TaskError> cannot_read(TaskError error) const;
+  std::unexpected<TaskError> ids_began_again(std::string_view evidence) const;
+  void warn_of_low_ids(std::string_view what);
   void store_offset(SourceBatch& batch) const;
   void warn_once(const std::string& text);
 
@@ -46,20 +59,21 @@ class TableReader {
   SourceContext* context_;
   std::string title_;     // for messages
   std::string relation_;  // what follows FROM
-  Json partition_;
+  Position delivered_;    // no row up to it is missing from the batches
+  std::optional<RowFormat> format_;
+  std::optional<RowOrder> order_;  // none with mode=bulk
+  std::vector<Cell> cells_;
+  bool is_behind_ = false;  // their row appeared before delivered_, so it does not move the offset
 
-  Position delivered_;   // no row up to it is missing from the batches
-  Position current_;     // of the last row in a batch; more rows may have it
-  Numbering numbering_;  // only with mode=incrementing
-  LateCommits late_commits_;
+ private:
+  TaskResult<> append_row(const std::optional<Position>& position, SourceBatch& batch);
+
+  Json partition_;
+  Position current_;      // of the last row in a batch; more rows may have it
+  bool has_row_ = false;  // in cells_, and not yet in a batch
   std::int64_t due_ms_ = 0;
   std::string obstacle_;
   std::set<std::string> warnings_;  // that were logged
-
-  std::optional<RowFormat> format_;
-  std::optional<RowOrder> order_;  // none with mode=bulk
-  postgres::Rows row_;             // fetched, but not yet in a batch
-  std::vector<Cell> cells_;        // point into row_
 };
 
 }  // namespace highwater::connect::jdbc_source

@@ -9,7 +9,7 @@
 
 namespace highwater::connect::jdbc_source {
 
-// Those that the options admit, for all tasks. Fails if two would share a topic.
+// Those that the options admit, for all tasks.
 TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection, const Options& options);
 
 // Begins a transaction for the calls below, which the caller commits. `relation` is what follows FROM, and stays locked

@@ -1,8 +1,7 @@
-#include "services/connectors/jdbc_source/catalog.h"
+#include "services/connectors/jdbc_source/postgres_catalog.h"
 
 #include <fmt/core.h>
 
-#include <map>
 #include <set>
 
 #include "foundation/base/try.h"
@@ -55,15 +54,9 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(tables_query, jdbc::literal(options.relation_kinds),
                                                                     jdbc::literal(options.schema_pattern))));
   std::vector<TableName> tables;
-  std::map<std::string, std::string> schemas;
   for (int row = 0; row < rows.size(); ++row) {
     TableName table{rows.text(row, 0), rows.text(row, 1), rows.text(row, 2)};
-    if (!options.admits(table)) continue;
-    if (const auto [other, is_new] = schemas.emplace(table.name, table.schema); !is_new) {
-      return fatal(fmt::format("the tables {}.{} and {} would share a topic; set schema.pattern or a table list",
-                               other->second, table.name, table.full()));
-    }
-    tables.push_back(std::move(table));
+    if (options.admits(table)) tables.push_back(std::move(table));
   }
   return tables;
 }

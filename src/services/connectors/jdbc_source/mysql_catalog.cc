@@ -1,0 +1,145 @@
+#include "services/connectors/jdbc_source/mysql_catalog.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "foundation/crypto/crc32c.h"
+#include "http/message.h"
+#include "services/connectors/mysql/quoting.h"
+
+namespace highwater::connect::jdbc_source {
+namespace {
+
+using mysql::quote_name;
+using mysql::quote_text;
+
+constexpr std::uint8_t geometry_type = 255;
+
+constexpr char tables_query[] = R"(
+SELECT table_schema, table_name, table_type, {0} FROM information_schema.tables
+WHERE ({0} OR {1}) AND (table_schema = DATABASE() OR table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema'))
+ORDER BY 1, 2)";
+
+constexpr char statements_query[] = R"(
+SELECT id, time, LEFT(info, 4096) FROM information_schema.processlist
+WHERE command IN ('Query', 'Execute') AND id <> CONNECTION_ID() AND info NOT LIKE 'SELECT%' ORDER BY time DESC)";
+
+// `text` is in lower case.
+bool is_write(std::string_view text) {
+  for (text = trim(text); text.starts_with("/*") || text.starts_with("--") || text.starts_with('#');) {
+    const std::string_view closing = text.starts_with("/*") ? "*/" : "\n";
+    const std::size_t end = text.find(closing);
+    if (end == std::string_view::npos) return true;
+    text = trim(text.substr(end + closing.size()));
+  }
+  const std::string_view word = text.substr(0, text.find_first_not_of("abcdefghijklmnopqrstuvwxyz"));
+  return jdbc::is_in("insert,update,replace,load", word) || (word == "with" && text.contains("update"));
+}
+
+}  // namespace
+
+TaskResult<std::vector<TableName>> list_tables(mysql::Connection& connection, const Options& options) {
+  const bool has_pattern = !options.schema_pattern.empty();
+  const std::string is_chosen = has_pattern ? "table_schema LIKE " + quote_text(options.schema_pattern)
+                                : options.address.mysql->settings.database.empty() ? "TRUE" : "table_schema = DATABASE()";
+  // A list reaches into another database only if it names that.
+  const bool names_databases = !has_pattern && (!options.included.empty() ||
+      std::ranges::any_of(options.whitelist, [](const std::string& entry) { return entry.contains('.'); }));
+  HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format(tables_query, is_chosen, names_databases)));
+  std::vector<TableName> tables;
+  for (int row = 0; row < rows.size(); ++row) {
+    TableName table{rows.text(row, 0), rows.text(row, 1)};
+    const std::string type = rows.text(row, 2);
+    const char* kinds = type == "VIEW" ? "v" : type == "BASE TABLE" || type == "SYSTEM VERSIONED" ? "rp" : "";
+    if (options.relation_kinds.find_first_of(kinds) == std::string::npos || !options.admits(table)) continue;
+    const auto names_it = [&](const std::string& entry) { return entry != table.name && table.is_named_by(entry); };
+    if (rows.integer(row, 3) != 0 || !options.included.empty() || std::ranges::any_of(options.whitelist, names_it))
+      tables.push_back(std::move(table));
+  }
+  return tables;
+}
+
+TaskResult<std::int64_t> server_utc_offset(mysql::Connection& connection) {
+  HW_ASSIGN(const mysql::Rows rows,
+            connection.query("SELECT TIMESTAMPDIFF(SECOND, NOW(), CONVERT_TZ(NOW(), '+00:00', @@global.time_zone))"));
+  return rows.integer(0, 0);
+}
+
+TaskResult<std::optional<RunningStatement>> oldest_writer(mysql::Connection& connection, const TableName& table) {
+  HW_ASSIGN(const mysql::Rows rows, connection.query(statements_query));
+  for (int row = 0; row < rows.size(); ++row) {
+    const std::string text = http::to_lower(rows.text(row, 2));
+    if (is_write(text) && text.contains(http::to_lower(table.name)))
+      return RunningStatement{rows.integer(row, 0), std::clamp<std::int64_t>(rows.integer(row, 1), 0, INT32_MAX)};
+  }
+  return std::nullopt;
+}
+
+TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection, const std::string& query,
+                                                        const std::string& column) {
+  // A derived table hides where its columns come from. A LIMIT of the query's own overrides this one.
+  HW_TRY(connection.execute("SET sql_select_limit = 0"));
+  HW_ASSIGN(const std::vector<mysql::Field> fields, connection.stream(query));
+  for (std::span<const mysql::TextCell> row;;) {
+    HW_ASSIGN(row, connection.next_row());
+    if (row.empty()) break;
+  }
+  HW_TRY(connection.execute("SET sql_select_limit = 18446744073709551615"));
+  const auto field = std::ranges::find(fields, column, &mysql::Field::name);
+  if (field == fields.end() || field->origin_table.empty()) return std::nullopt;
+  const auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", quote_name(field->origin_database, field->origin_table)));
+  if (!shape && shape.error().is_retriable()) return std::unexpected(shape.error());
+  const int index = shape ? shape->column(field->origin_name) : -1;
+  if (index < 0 || !shape->fields()[static_cast<std::size_t>(index)].is_auto_increment) return std::nullopt;
+  return NumberedTable{{field->origin_database, field->origin_table}, field->origin_name};
+}
+
+TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered, const RowSamples& earlier) {
+  const std::string table = quote_name(numbered.table.schema, numbered.table.name);
+  const std::string id = quote_name(numbered.column);
+  HW_ASSIGN(const mysql::Rows shape, connection.query(fmt::format("SELECT * FROM {} LIMIT 0", table)));
+  std::string list = id;
+  std::vector<std::uint32_t> columns;
+  for (const mysql::Field& field : shape.fields()) {
+    if (field.name == numbered.column || field.type == geometry_type || columns.size() == RowSamples::max_columns) continue;
+    columns.push_back(crypto::crc32c(as_bytes(fmt::format("{} {} {}", field.name, field.type, field.decimals))) & 0xffff);
+    list += field.collation == mysql::binary_collation ? fmt::format(", CRC32({})", quote_name(field.name))
+                : fmt::format(", CRC32(CONVERT({} USING utf8mb4))", quote_name(field.name));
+  }
+  HW_ASSIGN(const mysql::Rows ends, connection.query(fmt::format("SELECT MIN({0}), MAX({0}) FROM {1}", id, table)));
+  std::string ids = fmt::format("{}, {}", ends.integer(0, 0), ends.integer(0, 1));
+  for (const auto& entry : earlier.rows) ids += fmt::format(", {}", entry.first);
+  HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format("SELECT {} FROM {} WHERE {} IN ({}) LIMIT 100", list, table, id, ids)));
+  RowSamples samples;
+  for (int row = 0; row < rows.size(); ++row) {
+    RowSamples::Row& sample = samples.rows[rows.integer(row, 0)];
+    for (int index = 1; const std::uint32_t column : columns) sample[column] = static_cast<std::uint32_t>(rows.integer(row, index++));
+  }
+  return samples;
+}
+
+TaskResult<std::int64_t> innodb_table_id(mysql::Connection& connection, const TableName& table) {
+  const std::string name = table.schema + "/" + table.name;
+  const auto rows = connection.query(
+      fmt::format("SELECT MIN(table_id) FROM information_schema.innodb_{}tables WHERE name = {} OR LOCATE({}, name) = 1",
+                  connection.server().is_mysql_since(80000) ? "" : "sys_", quote_text(name), quote_text(name + "#p#")));
+  if (!rows && rows.error().is_retriable()) return std::unexpected(rows.error());
+  return rows ? rows->integer(0, 0) : 0;
+}
+
+TaskResult<std::optional<std::int64_t>> next_id(mysql::Connection& connection, const TableName& table) {
+  // Otherwise the answer may be a day old.
+  if (connection.server().is_mysql_since(80003)) {
+    const auto uncached = connection.execute("SET information_schema_stats_expiry = 0");
+    if (!uncached && uncached.error().is_retriable()) return std::unexpected(uncached.error());
+  }
+  HW_ASSIGN(const mysql::Rows rows,
+            connection.query(fmt::format("SELECT auto_increment FROM information_schema.tables WHERE table_schema = {} AND table_name = {}",
+                                         quote_text(table.schema), quote_text(table.name))));
+  return whole_number<std::int64_t>(rows.text(0, 0));
+}
+
+}  // namespace highwater::connect::jdbc_source

@@ -1,0 +1,65 @@
+// MySQL shows other sessions' transactions only to a privileged user, so late rows are found by their keys instead. A
+// row that an uncommitted read has and the snapshot lacks is yet to commit, and reading stops before it. A statement
+// can also take its id or time long before it writes, as when it waits for a lock. So the keys of the rows that were
+// delivered recently are kept, and a row that appears among them is delivered too. No clock, no I/O.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "services/connect/api/record.h"
+
+namespace highwater::connect::jdbc_source {
+
+// Orders and identifies a row. Several rows may have one.
+struct RowKey {
+  std::int64_t time = 0;  // 0 with mode=incrementing
+  std::int64_t id = 0;    // a hash with mode=timestamp
+
+  auto operator<=>(const RowKey&) const = default;
+};
+
+// Gives ascending keys, then nothing. Those before `least` may be left out.
+using KeyStream = std::function<TaskResult<std::optional<RowKey>>(const RowKey& least)>;
+
+class RecentRows {
+ public:
+  static constexpr std::size_t max_keys = 1 << 17;  // beyond it, the older half is forgotten
+  static constexpr std::size_t max_missed = 1000;   // in one pass
+
+  // Rows up to `delivered` are not looked at.
+  RecentRows(std::optional<RowKey> delivered, std::int64_t window_ms) : start_(delivered), window_ms_(window_ms) {}
+
+  // The streams of a pass begin after it.
+  const std::optional<RowKey>& start() const { return start_; }
+
+  struct Findings {
+    std::vector<RowKey> missed;  // committed, up to `delivered`, and not delivered
+    bool has_new = false;        // committed, after `delivered` and before `uncommitted`
+    std::optional<RowKey> uncommitted;
+  };
+  // `committed` is of a snapshot that is older than `written`. Either stream may be left unfinished.
+  TaskResult<Findings> compare(const KeyStream& written, const KeyStream& committed, std::optional<RowKey> delivered, std::int64_t now_ms);
+  void on_delivered(const RowKey& key);
+
+ private:
+  struct Checkpoint {
+    std::int64_t time_ms = 0;
+    RowKey delivered;
+  };
+
+  void forget_through(RowKey key);
+  void expire(std::int64_t now_ms);
+
+  std::optional<RowKey> start_;
+  std::int64_t window_ms_;
+  std::vector<RowKey> keys_;            // of all delivered rows after start_
+  std::deque<Checkpoint> checkpoints_;  // ascending, and after start_
+};
+
+}  // namespace highwater::connect::jdbc_source

@@ -1,0 +1,86 @@
+#include "services/connectors/jdbc_source/row_samples.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/whole_number.h"
+#include "http/message.h"
+
+namespace highwater::connect::jdbc_source {
+namespace {
+
+enum class Likeness : std::uint8_t { missing, same, updated, replaced };
+
+// Columns that were added, dropped or changed in their type do not count, unless no other is left.
+Likeness compare(const RowSamples::Row& before, std::int64_t id, const RowSamples& now) {
+  const auto row = now.rows.find(id);
+  if (row == now.rows.end()) return Likeness::missing;
+  std::size_t shared = 0;
+  std::size_t changed = 0;
+  for (const auto& [column, value] : before) {
+    const auto found = row->second.find(column);
+    if (found == row->second.end()) continue;
+    ++shared;
+    if (found->second != value) ++changed;
+  }
+  if (shared == 0 && before.size() > 1) return Likeness::replaced;
+  return changed == 0 ? Likeness::same : 2 * changed > shared ? Likeness::replaced : Likeness::updated;
+}
+
+}  // namespace
+
+RowSamples RowSamples::from_text(std::string_view text) {
+  const auto parts = http::split_list(text, ';');
+  const auto table_id = parts.empty() ? std::nullopt : whole_number<std::int64_t>(parts[0]);
+  if (!table_id || parts.size() > 3) return {};
+  RowSamples samples{.table_id = *table_id};
+  for (std::size_t part = 1; part < parts.size(); ++part) {
+    const auto numbers = http::split_list(parts[part]);
+    const auto id = numbers.size() % 2 == 1 ? whole_number<std::int64_t>(numbers[0]) : std::nullopt;
+    if (!id) return {};
+    Row& row = samples.rows[*id];
+    for (std::size_t i = 1; i < numbers.size(); i += 2) {
+      const auto column = whole_number<std::uint32_t>(numbers[i]);
+      const auto value = whole_number<std::uint32_t>(numbers[i + 1]);
+      if (!column || !value) return {};
+      row[*column] = *value;
+    }
+  }
+  return samples;
+}
+
+std::string RowSamples::to_text() const {
+  if (rows.empty()) return {};
+  std::string text = std::to_string(table_id);
+  for (const auto& [id, row] : rows) {
+    text += fmt::format(";{}", id);
+    for (const auto& [column, value] : row) text += fmt::format(",{},{}", column, value);
+  }
+  return text;
+}
+
+bool RowSamples::differs_from(const RowSamples& now) const {
+  return std::ranges::any_of(rows, [&](const auto& row) { return compare(row.second, row.first, now) != Likeness::same; });
+}
+
+std::optional<std::string> RowSamples::evidence_of_refill(const RowSamples& now, std::int64_t first_id) const {
+  const bool knows_identity = table_id != 0 && now.table_id != 0;
+  if (rows.empty() || now.rows.empty() || (knows_identity && table_id == now.table_id)) return std::nullopt;
+  const auto& [lowest, first_row] = *rows.begin();
+  const auto& [highest, last_row] = *rows.rbegin();
+  const Likeness first = compare(first_row, lowest, now);
+  const Likeness last = compare(last_row, highest, now);
+  const bool is_any_same = first == Likeness::same || last == Likeness::same;
+  if (!is_any_same && now.rows.begin()->first < lowest) return fmt::format("its ids begin at {} again", now.rows.begin()->first);
+  const bool are_both_new = !is_any_same && first != Likeness::missing;
+  if (knows_identity) {
+    if (!are_both_new && first != Likeness::replaced && last != Likeness::replaced) return std::nullopt;
+    return "the table is new, with other rows at the same ids";
+  }
+  // Updates of a table's only row, or of the few rows of a queue, are no evidence.
+  if (!are_both_new || lowest > first_id || now.rows.rbegin()->first == lowest) return std::nullopt;
+  return "its first and last rows are others now (if they were only updated, the PROCESS privilege lets the source see that)";
+}
+
+}  // namespace highwater::connect::jdbc_source

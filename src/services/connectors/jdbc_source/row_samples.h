@@ -1,0 +1,35 @@
+// Notices that a MySQL table was emptied and filled again, so that new rows lie below the offset. MySQL keeps no
+// identity of a table across a rebuild, so the contents of the first and of the last row stand for it. No I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace highwater::connect::jdbc_source {
+
+struct RowSamples {
+  static constexpr std::size_t max_columns = 8;
+  // Hashes of a column's name and type, and of its value.
+  using Row = std::map<std::uint32_t, std::uint32_t>;
+
+  std::int64_t table_id = 0;  // InnoDB's, which TRUNCATE and a rebuild change; 0 without the PROCESS privilege
+  std::map<std::int64_t, Row> rows;  // by id
+
+  // Empty for any text that to_text() does not give.
+  static RowSamples from_text(std::string_view text);
+  std::string to_text() const;
+
+  // Whether `now`, which has the rows with these ids if they exist, differs in one of them.
+  bool differs_from(const RowSamples& now) const;
+  // Why `now`, which also has the current first and last row, is not the same table. `first_id` is the highest id
+  // that a new table may begin with.
+  std::optional<std::string> evidence_of_refill(const RowSamples& now, std::int64_t first_id) const;
+
+  bool operator==(const RowSamples&) const = default;
+};
+
+}  // namespace highwater::connect::jdbc_source
