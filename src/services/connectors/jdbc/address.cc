@@ -101,7 +101,9 @@ Result<bool> read_parameter(std::string_view name, const std::string& value, Add
 
 Result<postgres::Settings> parse_servers(std::string_view url) {
   constexpr std::string_view scheme = "jdbc:postgresql://";
-  const auto malformed = failure("expected jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb; other databases are not supported");
+  const auto malformed = failure(
+      "expected jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb; other databases are not "
+      "supported");
   if (!url.starts_with(scheme)) return malformed;
   url.remove_prefix(scheme.size());
   const std::size_t slash = url.find('/');
@@ -180,7 +182,8 @@ Address read_address(Config& config, std::string_view user_key, Access access) {
   if (config.has(user_key)) user = config.text(user_key);
   if (user.empty()) config.reject(user_key, "a user is required");
   if (config.has("connection.password"))
-    (address.mysql ? address.mysql->settings.password : address.settings["password"]) = config.text("connection.password");
+    (address.mysql ? address.mysql->settings.password : address.settings["password"]) =
+        config.text("connection.password");
   const std::string_view dialect = address.mysql ? "MySqlDatabaseDialect" : "PostgreSqlDatabaseDialect";
   const std::string& named = config.text("dialect.name");
   if (!named.empty() && !http::equals_ignoring_case(named.substr(named.rfind('.') + 1), dialect))

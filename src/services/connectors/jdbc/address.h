@@ -1,5 +1,5 @@
-// Where a JDBC connector finds its database: the driver's URL and the keys beside it. PostgreSQL may be behind a pooler,
-// which gives each transaction another session, so these connectors keep nothing in its sessions.
+// Where a JDBC connector finds its database: the driver's URL and the keys beside it. PostgreSQL may be behind a
+// pooler, which gives each transaction another session, so these connectors keep nothing in its sessions.
 #pragma once
 
 #include <optional>

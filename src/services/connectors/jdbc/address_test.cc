@@ -49,7 +49,8 @@ TEST_CASE("a URL that would change the server or its security is refused without
 
 TEST_CASE("a MySQL URL gives servers, a login and the parameters that act") {
   const ReadAddress read(
-      "jdbc:mysql://a,[::1]:6/d%20b?password=p%26@&connectTimeout=10&zeroDateTimeBehavior=convertToNull&useUnicode=true&"
+      "jdbc:mysql://a,[::1]:6/"
+      "d%20b?password=p%26@&connectTimeout=10&zeroDateTimeBehavior=convertToNull&useUnicode=true&"
       "characterEncoding=UTF-8&serverTimezone=UTC&sessionVariables=foreign_key_checks=0;lc_messages='en_US'");
   const MysqlAddress& address = *read.address.mysql;
   CHECK(address.endpoints == std::vector<Endpoint>{{"a", 3306}, {"::1", 6}});
@@ -79,11 +80,11 @@ TEST_CASE("each driver's switches choose the TLS mode") {
 }
 
 TEST_CASE("a MySQL URL that would change the server or its security is refused without its values") {
-  for (const std::string rest : {"///b", "//u:secret@a/b", "//u:secret/x@a/b", "//address=(host=secret)/b", "replication://a/b",
-                           "//a?socketFactory=secret", "//a?localSocket=secret", "//a?sslMode=secret", "//a?useSSL=secret",
-                           "//a?password=x&secret", "//a?trustCertificateKeyStoreUrl=secret", "//a?tlsVersions=TLSv1.3",
-                           "//a?allowPublicKeyRetrieval=false", "//a?sessionVariables=global.secret=1",
-                           "//a?sessionVariables=a=secret()"})
+  for (const std::string rest :
+       {"///b", "//u:secret@a/b", "//u:secret/x@a/b", "//address=(host=secret)/b", "replication://a/b",
+        "//a?socketFactory=secret", "//a?localSocket=secret", "//a?sslMode=secret", "//a?useSSL=secret",
+        "//a?password=x&secret", "//a?trustCertificateKeyStoreUrl=secret", "//a?tlsVersions=TLSv1.3",
+        "//a?allowPublicKeyRetrieval=false", "//a?sessionVariables=global.secret=1", "//a?sessionVariables=a=secret()"})
     CHECK(!ReadAddress("jdbc:mysql:" + rest).config.errors().at("connection.url").contains("secret"));
 }
 

@@ -39,7 +39,8 @@ constexpr std::string_view fulfilled_settings =
 
 class UrlReader {
  public:
-  UrlReader(MysqlAddress& address, Access access, std::string_view zone) : address_(address), access_(access), zone_(zone) {}
+  UrlReader(MysqlAddress& address, Access access, std::string_view zone)
+      : address_(address), access_(access), zone_(zone) {}
 
   Result<bool> read(std::string_view given, const std::string& value) {
     const std::string name = http::to_lower(given);
@@ -61,7 +62,8 @@ class UrlReader {
     // Confluent's and Debezium's connectors pass their own zone with each value.
     if (is_in("servertimezone,connectiontimezone,timezone", name)) return http::equals_ignoring_case(value, zone_);
     if (is_in(refused_parameters, name))
-      return failure(fmt::format("the parameter {} is not supported; name the server in the URL, and use user and password", given));
+      return failure(fmt::format(
+          "the parameter {} is not supported; name the server in the URL, and use user and password", given));
     return read_security(name, word);
   }
 
@@ -95,11 +97,13 @@ class UrlReader {
 
   std::string* text_setting(std::string_view name) {
     mysql::Settings& settings = address_.settings;
-    const std::map<std::string_view, std::string*> texts{
-        {"user", &settings.user},           {"password", &settings.password},
-        {"serversslcert", &settings.ca_file}, {"sslrootcert", &settings.ca_file},
-        {"sslcert", &settings.certificate_file}, {"sslkey", &settings.key_file},
-        {"sslpassword", &settings.key_password}};
+    const std::map<std::string_view, std::string*> texts{{"user", &settings.user},
+                                                         {"password", &settings.password},
+                                                         {"serversslcert", &settings.ca_file},
+                                                         {"sslrootcert", &settings.ca_file},
+                                                         {"sslcert", &settings.certificate_file},
+                                                         {"sslkey", &settings.key_file},
+                                                         {"sslpassword", &settings.key_password}};
     const auto found = texts.find(name);
     return found == texts.end() ? nullptr : found->second;
   }
@@ -115,7 +119,9 @@ class UrlReader {
   Result<bool> read_zero_dates(std::string_view word) {
     if (!is_in("exception,converttonull,round", word))
       return failure("zeroDateTimeBehavior must be EXCEPTION, CONVERT_TO_NULL or ROUND");
-    address_.zero_dates = word == "exception" ? ZeroDates::refuse : word == "round" ? ZeroDates::round : ZeroDates::null;
+    address_.zero_dates = word == "exception" ? ZeroDates::refuse
+                          : word == "round"   ? ZeroDates::round
+                                              : ZeroDates::null;
     return true;
   }
 
@@ -127,10 +133,10 @@ class UrlReader {
       const auto match = assignment->search(text).value_or(std::nullopt);
       if (!match) return failure("sessionVariables must be NAME=CONSTANT, separated by commas");
       const std::string name = http::to_lower(*match->groups[1]);
-      const bool is_ours = is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes,max_error_count", name) ||
-                           name.starts_with("character_set_") || name == "collation_connection" ||
-                           (access_ == Access::write && name == "sql_mode") ||
-                           (access_ == Access::read && name.ends_with("_isolation"));
+      const bool is_ours =
+          is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes,max_error_count", name) ||
+          name.starts_with("character_set_") || name == "collation_connection" ||
+          (access_ == Access::write && name == "sql_mode") || (access_ == Access::read && name.ends_with("_isolation"));
       if (!is_ours) address_.session_variables += fmt::format("@@session.{} = {}, ", name, *match->groups[2]);
       all_act = all_act && !is_ours;
       text.remove_prefix(match->groups[0]->size());
@@ -144,9 +150,11 @@ class UrlReader {
       if (!tls_) return failure("sslMode must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY");
       return true;
     }
-    if (is_in("enabledtlsprotocols,tlsversions,enabledsslprotocolsuites", name) && word.contains("tlsv1.2")) return false;
+    if (is_in("enabledtlsprotocols,tlsversions,enabledsslprotocolsuites", name) && word.contains("tlsv1.2"))
+      return false;
     if (name.contains("ssl") || name.contains("tls") || name.contains("keystore") || name.contains("truststore"))
-      return failure("a parameter for TLS is not supported; use sslMode, and sslrootcert, sslcert and sslkey with PEM files");
+      return failure(
+          "a parameter for TLS is not supported; use sslMode, and sslrootcert, sslcert and sslkey with PEM files");
     return false;
   }
 
@@ -177,7 +185,8 @@ TaskResult<mysql::Connection> open_session(mysql::Settings settings, const Mysql
 bool is_mysql_url(std::string_view url) { return url.starts_with("jdbc:mysql:") || url.starts_with("jdbc:mariadb:"); }
 
 Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds silence_limit) {
-  const auto shape = Regex::compile(R"((?s)jdbc:(mysql|mariadb):(?:sequential:)?//([^/?@(=]*)(?:/([^?@]*))?(?:\?(.*))?)");
+  const auto shape =
+      Regex::compile(R"((?s)jdbc:(mysql|mariadb):(?:sequential:)?//([^/?@(=]*)(?:/([^?@]*))?(?:\?(.*))?)");
   const auto match = shape->full_match(config.text(url_key)).value_or(std::nullopt);
   const auto endpoints = match ? parse_endpoints(*match->groups[2], 3306) : std::nullopt;
   if (!endpoints) return failure("expected jdbc:mysql://HOST:PORT/DATABASE or jdbc:mariadb://HOST:PORT/DATABASE");

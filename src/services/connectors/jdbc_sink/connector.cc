@@ -1,24 +1,25 @@
 // The keys of Confluent's and Debezium's JDBC sinks.
-#include "services/connectors/postgres/placeholder.h"
 #include "services/connectors/jdbc_sink/options.h"
 #include "services/connectors/jdbc_sink/sink.h"
+#include "services/connectors/postgres/placeholder.h"
 
 namespace highwater::connect {
 namespace {
 
 std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
   using enum KeyType;
-  keys.insert(keys.begin(),
-              {
-                  {"insert.mode", string, "insert", "The statement for a record.", "insert,upsert,update"},
-                  {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
-                  {"batch.size", int32, "3000", "Most records in a transaction."},
-                  {"unavailable.value.placeholder", string, postgres::default_placeholder,
-                   "A column with this value keeps the one that it has."},
-                  {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long such a record waits for a delete if its row is missing."},
-{"highwater.allow.rounding", boolean, unset, "Let MySQL round a value to the precision of its column."},
-              });
+  keys.insert(
+      keys.begin(),
+      {
+          {"insert.mode", string, "insert", "The statement for a record.", "insert,upsert,update"},
+          {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
+          {"batch.size", int32, "3000", "Most records in a transaction."},
+          {"unavailable.value.placeholder", string, postgres::default_placeholder,
+           "A column with this value keeps the one that it has."},
+          {"highwater.missing.row.timeout.ms", int32, "30000",
+           "How long such a record waits for a delete if its row is missing."},
+          {"highwater.allow.rounding", boolean, unset, "Let MySQL round a value to the precision of its column."},
+      });
   return keys;
 }
 
@@ -87,8 +88,7 @@ void validate_table_sink(Config& config) { jdbc_sink::read_options(config); }
 
 OffsetUse table_offset_use(const Config& config) {
   Config validated = config;
-  return {.purpose =
-              jdbc_sink::read_options(validated).key_mode == jdbc_sink::KeyMode::kafka ? "primary keys" : ""};
+  return {.purpose = jdbc_sink::read_options(validated).key_mode == jdbc_sink::KeyMode::kafka ? "primary keys" : ""};
 }
 
 }  // namespace

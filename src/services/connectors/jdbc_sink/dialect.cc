@@ -6,7 +6,8 @@
 
 namespace highwater::connect::jdbc_sink {
 
-TaskResult<> prepare_statements(std::span<const Change> changes, const std::function<TaskResult<>(const Statement&)>& prepare) {
+TaskResult<> prepare_statements(std::span<const Change> changes,
+                                const std::function<TaskResult<>(const Statement&)>& prepare) {
   for (const bool removals : {false, true}) {
     std::set<const Statement*> seen;
     for (const Change& change : changes) {

@@ -56,7 +56,8 @@ inline const Dialect& dialect_of(const Options& options) {
 
 // Calls `prepare` once for each statement. Removals come last, because an insert among the changes may create their
 // table. A table that does not fit is no fault of one record, so such an error stays fatal, but it names the record.
-TaskResult<> prepare_statements(std::span<const Change> changes, const std::function<TaskResult<>(const Statement&)>& prepare);
+TaskResult<> prepare_statements(std::span<const Change> changes,
+                                const std::function<TaskResult<>(const Statement&)>& prepare);
 
 std::unexpected<TaskError> missing_table(const Statement& statement);
 // `quoted` is the name of a column, which is part of the key or may not be added.

@@ -28,7 +28,7 @@ enum class Form : std::uint8_t {
 };
 
 struct LogicalType {
-  std::string_view name;  // after "io.debezium."
+  std::string_view name;      // after "io.debezium."
   const char* postgres_type;  // null: as without the name
   const char* mysql_type;
   Form form = Form::plain;

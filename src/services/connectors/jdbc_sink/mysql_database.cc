@@ -29,8 +29,10 @@ constexpr char strict_session[] =
 // Data exceptions, violated constraints, exceptions of triggers, and such errors with a general SQLSTATE.
 bool is_data_error(unsigned code, std::string_view state) {
   // Truncated, too large a row, mixed collations, no partition, bad text, JSON or geometry, a check, a view's check.
-  constexpr unsigned general[] = {1265, 1118, 1267, 1526, 1300, 1366, 3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
-  return state.starts_with("22") || state.starts_with("23") || state == "45000" || std::ranges::count(general, code) > 0;
+  constexpr unsigned general[] = {
+      1265, 1118, 1267, 1526, 1300, 1366, 3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
+  return state.starts_with("22") || state.starts_with("23") || state == "45000" ||
+         std::ranges::count(general, code) > 0;
 }
 
 // Deprecated syntax, and statements that are unsafe for a statement-based binlog.
@@ -115,7 +117,8 @@ class MysqlDatabase final : public Database {
       HW_ASSIGN(std::string reason, done ? read_warnings(*done) : read_error(done.error()));
       // The server does not say reliably which of a statement's rows it refused.
       if (!reason.empty())
-        return Outcome{.refusal = Refusal{index == 0 && built.count > 1 ? std::nullopt : std::optional(index), std::move(reason)}};
+        return Outcome{
+            .refusal = Refusal{index == 0 && built.count > 1 ? std::nullopt : std::optional(index), std::move(reason)}};
       if (changes[index].statement->action == Statement::Action::amend && done->affected_rows == 0)
         outcome.unmatched.push_back(index);
       index += built.count;
@@ -136,7 +139,8 @@ class MysqlDatabase final : public Database {
     if (done.warnings == 0) return "";
     HW_ASSIGN(const mysql::Rows warnings, connection_->query("SHOW WARNINGS"));
     for (int row = 0; row < warnings.size(); ++row) {
-      if (is_harmless_warning(warnings.integer(row, 1)) || (options_.may_round && warnings.text(row, 0) == "Note")) continue;
+      if (is_harmless_warning(warnings.integer(row, 1)) || (options_.may_round && warnings.text(row, 0) == "Note"))
+        continue;
       return fmt::format("the server would change a value: {}(warning {})",
                          options_.hides_values ? "" : printable(warnings.text(row, 2)) + " ", warnings.integer(row, 1));
     }
@@ -176,14 +180,16 @@ class MysqlDatabase final : public Database {
     const std::size_t at = text.rfind(mark);
     if (at == std::string::npos) return true;
     const std::string rest = text.substr(at + mark.size());
-    HW_ASSIGN(const mysql::Rows engine, connection_->query("SELECT transactions FROM information_schema.engines WHERE engine = " +
-                                mysql::quote_text(rest.substr(0, rest.find_first_of(" \n")))));
+    HW_ASSIGN(const mysql::Rows engine,
+              connection_->query("SELECT transactions FROM information_schema.engines WHERE engine = " +
+                                 mysql::quote_text(rest.substr(0, rest.find_first_of(" \n")))));
     return engine.text(0, 0) != "NO";
   }
 
   // Without a unique index on the key, an upsert would add a row each time.
   TaskResult<my::Uniqueness> check_indexes(const Statement& statement, const Table& table, std::set<std::string> key) {
-    if (statement.action != Statement::Action::write || statement.mode != InsertMode::upsert) return my::Uniqueness::key_only;
+    if (statement.action != Statement::Action::write || statement.mode != InsertMode::upsert)
+      return my::Uniqueness::key_only;
     if (table.unique_indexes == std::vector{key}) return my::Uniqueness::key_only;
     key.insert("");
     if (std::ranges::any_of(table.unique_indexes, [&](const auto& index) { return std::ranges::includes(key, index); }))
@@ -191,15 +197,19 @@ class MysqlDatabase final : public Database {
     // A view shows no indexes.
     HW_ASSIGN(const mysql::Rows created, connection_->query("SHOW CREATE TABLE " + statement.table));
     if (created.column("View") == 0) return my::Uniqueness::other_indexes;
-    return fatal(fmt::format("the table {} has no unique index on the primary key's fields, which upserts need", statement.table));
+    return fatal(fmt::format("the table {} has no unique index on the primary key's fields, which upserts need",
+                             statement.table));
   }
 
   // Its key in Table::columns. Only the server knows which letters beyond ASCII it takes as the same.
-  TaskResult<std::optional<std::string>> find_column(const std::string& name, const Table& table, const Column& column) {
+  TaskResult<std::optional<std::string>> find_column(const std::string& name, const Table& table,
+                                                     const Column& column) {
     std::string id = http::to_lower(column.name);
     if (table.columns.contains(id)) return id;
-    if (table.columns.empty() || std::ranges::all_of(id, [](char letter) { return (letter & 0x80) == 0; })) return std::nullopt;
-    const auto none = connection_->query(fmt::format("SELECT {} FROM {} LIMIT 0", mysql::quote_name(column.name), name));
+    if (table.columns.empty() || std::ranges::all_of(id, [](char letter) { return (letter & 0x80) == 0; }))
+      return std::nullopt;
+    const auto none =
+        connection_->query(fmt::format("SELECT {} FROM {} LIMIT 0", mysql::quote_name(column.name), name));
     if (!none && connection_->last_error_code() == codes::unknown_column) return std::nullopt;
     if (!none) return std::unexpected(none.error());
     id = http::to_lower(none->fields().at(0).origin_name);
@@ -217,7 +227,8 @@ class MysqlDatabase final : public Database {
     for (const Column& column : statement.columns) {
       HW_ASSIGN(const auto id, find_column(statement.table, table, column));
       if (id) continue;
-      if (&column < statement.columns.data() + statement.key_count) return missing_key_column(statement, mysql::quote_name(column.name));
+      if (&column < statement.columns.data() + statement.key_count)
+        return missing_key_column(statement, mysql::quote_name(column.name));
       if (!options_.adds_columns) return missing_column(statement, mysql::quote_name(column.name));
       missing.push_back(&column);
     }
@@ -247,11 +258,13 @@ class MysqlDatabase final : public Database {
       }
       HW_ASSIGN(const my::Uniqueness uniqueness, check_indexes(statement, table, std::move(key)));
       HW_ASSIGN(const bool can_roll_back, has_transactions(statement.table));
-      prepared_.emplace(&statement, Prepared{{statement, std::move(targets), uniqueness, connection_->server()}, std::move(table.signature),
+      prepared_.emplace(&statement, Prepared{{statement, std::move(targets), uniqueness, connection_->server()},
+                                             std::move(table.signature),
                                              can_roll_back && statement.action != Statement::Action::truncate});
       return {};
     }
-    return fatal(fmt::format("the table {} does not take the record's columns; two of them may have one name", statement.table));
+    return fatal(
+        fmt::format("the table {} does not take the record's columns; two of them may have one name", statement.table));
   }
 
   // Returns whether one has changed.
@@ -285,8 +298,8 @@ class MysqlDatabase final : public Database {
 Result<std::string> checked_mysql_name(std::string_view name, const Options& /*options*/) {
   const auto characters = std::ranges::count_if(name, [](char byte) { return (byte & 0xc0) != 0x80; });
   const auto is_refused = [](char byte) { return byte == 0 || (byte & 0xf8) == 0xf0; };
-  if (name.empty() || std::cmp_greater(characters, mysql::max_name_characters) || !is_utf8(name) || name.ends_with(' ') ||
-      std::ranges::any_of(name, is_refused)) {
+  if (name.empty() || std::cmp_greater(characters, mysql::max_name_characters) || !is_utf8(name) ||
+      name.ends_with(' ') || std::ranges::any_of(name, is_refused)) {
     return failure(fmt::format("the name \"{}\" is not 1 to {} characters up to U+FFFF without a final space",
                                printable(name.substr(0, 200)), mysql::max_name_characters));
   }

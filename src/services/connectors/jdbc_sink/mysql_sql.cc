@@ -41,8 +41,9 @@ std::string upsert_tail(const Statement& statement, Uniqueness uniqueness, const
   if (uniqueness == Uniqueness::other_indexes || assignments.empty()) {
     // SQL has no expression that raises an error, but a subquery with two rows does.
     const std::string first = joined(keys.first(1), stored);
-    assignments = fmt::format("{0} = IF(IF({1}, 1, (SELECT 1 UNION ALL SELECT 2)), {2}, {2}){3}{4}", quote_name(keys[0].name),
-                              joined(keys, stored + " <=> " + given, " AND "), first, assignments.empty() ? "" : ", ", assignments);
+    assignments = fmt::format("{0} = IF(IF({1}, 1, (SELECT 1 UNION ALL SELECT 2)), {2}, {2}){3}{4}",
+                              quote_name(keys[0].name), joined(keys, stored + " <=> " + given, " AND "), first,
+                              assignments.empty() ? "" : ", ", assignments);
   }
   return fmt::format("{} ON DUPLICATE KEY UPDATE {}", has_alias ? " AS `new row`" : "", assignments);
 }
@@ -55,12 +56,15 @@ bool is_string_type(std::string_view type) {
 std::string key_type(const std::string& type, std::size_t length, const mysql::Server& server) {
   const Kind kind = Target::of(type).kind;
   if (kind != Kind::text && !is_string_type(type)) return type;
-  if (kind == Kind::binary || !(server.is_mariadb() || server.is_mysql_since(80017))) return fmt::format("varbinary({})", kind == Kind::binary ? length : 4 * length);
-  return fmt::format("{} CHARACTER SET utf8mb4 COLLATE {}", is_string_type(type) ? fmt::format("varchar({})", length) : type,
+  if (kind == Kind::binary || !(server.is_mariadb() || server.is_mysql_since(80017)))
+    return fmt::format("varbinary({})", kind == Kind::binary ? length : 4 * length);
+  return fmt::format("{} CHARACTER SET utf8mb4 COLLATE {}",
+                     is_string_type(type) ? fmt::format("varchar({})", length) : type,
                      server.is_mariadb() ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin");
 }
 
-std::string default_clause(const Column& column, const std::string& type, const mysql::Server& server, const Options& options) {
+std::string default_clause(const Column& column, const std::string& type, const mysql::Server& server,
+                           const Options& options) {
   const Value& preset = column.schema.default_value();
   const Target target = Target::of(type);
   std::string literal;
@@ -79,21 +83,25 @@ std::string default_clause(const Column& column, const std::string& type, const 
   return fmt::format(" DEFAULT ({})", literal);
 }
 
-std::string value_definition(const Column& column, std::string_view nullability, const mysql::Server& server, const Options& options) {
+std::string value_definition(const Column& column, std::string_view nullability, const mysql::Server& server,
+                             const Options& options) {
   const std::string type = column_type(column.schema, options);
-  return fmt::format("{} {}{} {}{}", quote_name(column.name), type, Target::of(type).kind == Kind::text ? " CHARACTER SET utf8mb4" : "",
-                     nullability, default_clause(column, type, server, options));
+  return fmt::format("{} {}{} {}{}", quote_name(column.name), type,
+                     Target::of(type).kind == Kind::text ? " CHARACTER SET utf8mb4" : "", nullability,
+                     default_clause(column, type, server, options));
 }
 
 }  // namespace
 
-ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness, const mysql::Server& server)
+ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness,
+                     const mysql::Server& server)
     : statement_(&statement), targets_(std::move(targets)) {
   const std::size_t keys = statement.key_count;
   const std::size_t all = statement.columns.size();
   const auto add_equations = [&](std::size_t from, std::size_t to, const char* first, const char* between) {
     for (std::size_t i = from; i < to; ++i)
-      pieces_.push_back({fmt::format("{}{} = ", i == from ? first : between, quote_name(statement.columns[i].name)), i});
+      pieces_.push_back(
+          {fmt::format("{}{} = ", i == from ? first : between, quote_name(statement.columns[i].name)), i});
   };
   if (statement.action == Action::truncate) {
     head_ = "TRUNCATE TABLE " + statement.table;
@@ -103,7 +111,8 @@ ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Un
     separator_ = " OR ";
     max_rows_ = max_deleted_rows;
   } else if (statement.mode == InsertMode::update) {
-    head_ = fmt::format("UPDATE {} SET {}", statement.table, keys == all ? joined(std::span(statement.columns).first(1), "{0} = {0}") : "");
+    head_ = fmt::format("UPDATE {} SET {}", statement.table,
+                        keys == all ? joined(std::span(statement.columns).first(1), "{0} = {0}") : "");
     add_equations(keys, all, "", ", ");
     add_equations(0, keys, " WHERE ", " AND ");
   } else {
@@ -120,7 +129,8 @@ Result<void> ChangeSql::append_row(std::string& sql, const Change& change, const
   for (const Piece& piece : pieces_) {
     const Column& column = statement_->columns[piece.column];
     sql += piece.text;
-    const auto appended = append_literal(sql, change.value_of(column, options), column.schema, targets_[piece.column], options);
+    const auto appended =
+        append_literal(sql, change.value_of(column, options), column.schema, targets_[piece.column], options);
     if (!appended)
       return failure(fmt::format("the field {} cannot be written: {}", printable(column.name), appended.error().text));
   }
@@ -128,7 +138,8 @@ Result<void> ChangeSql::append_row(std::string& sql, const Change& change, const
   return {};
 }
 
-ChangeSql::Built ChangeSql::build(std::string& sql, std::span<const Change> changes, std::size_t max_bytes, const Options& options) const {
+ChangeSql::Built ChangeSql::build(std::string& sql, std::span<const Change> changes, std::size_t max_bytes,
+                                  const Options& options) const {
   sql = head_;
   Built built;
   for (const Change& change : changes) {
@@ -142,7 +153,8 @@ ChangeSql::Built ChangeSql::build(std::string& sql, std::span<const Change> chan
         sql.resize(end);
         break;
       }
-      appended = failure(fmt::format("its statement has over {} bytes; raise the server's max_allowed_packet", max_bytes));
+      appended =
+          failure(fmt::format("its statement has over {} bytes; raise the server's max_allowed_packet", max_bytes));
     }
     if (!appended) {
       sql.resize(end);
@@ -160,10 +172,12 @@ std::string create_table_sql(const Statement& statement, const mysql::Server& se
   const auto is_string = [&](const Column& key) { return is_string_type(column_type(key.schema, options)); };
   const auto strings = static_cast<std::size_t>(std::ranges::count_if(keys, is_string));
   const std::size_t other_bytes = std::min(max_index_bytes / 2, (keys.size() - strings) * max_number_bytes);
-  const std::size_t length = std::min(max_key_length, (max_index_bytes - other_bytes) / 4 / std::max<std::size_t>(strings, 1));
+  const std::size_t length =
+      std::min(max_key_length, (max_index_bytes - other_bytes) / 4 / std::max<std::size_t>(strings, 1));
   std::string parts;
   for (const Column& key : keys)
-    parts += fmt::format("{} {} NOT NULL, ", quote_name(key.name), key_type(column_type(key.schema, options), length, server));
+    parts += fmt::format("{} {} NOT NULL, ", quote_name(key.name),
+                         key_type(column_type(key.schema, options), length, server));
   for (const Column& column : std::span(statement.columns).subspan(keys.size()))
     parts += value_definition(column, column.schema.is_optional() ? "NULL" : "NOT NULL", server, options) + ", ";
   if (keys.empty()) {
@@ -174,8 +188,8 @@ std::string create_table_sql(const Statement& statement, const mysql::Server& se
   return fmt::format("CREATE TABLE IF NOT EXISTS {} ({}) ENGINE=InnoDB", statement.table, parts);
 }
 
-std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns, const mysql::Server& server,
-                            const Options& options) {
+std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns,
+                            const mysql::Server& server, const Options& options) {
   std::string parts;
   for (const Column* column : columns)
     parts += (parts.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + value_definition(*column, "NULL", server, options);

@@ -21,11 +21,12 @@ inline constexpr unsigned other_row_error = 1242;
 class ChangeSql {
  public:
   // `targets` are those of the statement's columns. The statement outlives the object.
-  ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness, const mysql::Server& server);
+  ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness,
+            const mysql::Server& server);
 
   struct Built {
     std::size_t count = 0;  // of the changes in the SQL
-    std::string problem;  // if not empty, why the next is a bad record
+    std::string problem;    // if not empty, why the next is a bad record
   };
   // Replaces `sql` with one statement of at most `max_bytes` for the first changes.
   Built build(std::string& sql, std::span<const Change> changes, std::size_t max_bytes, const Options& options) const;
@@ -48,7 +49,7 @@ class ChangeSql {
 
 std::string create_table_sql(const Statement& statement, const mysql::Server& server, const Options& options);
 // The columns admit null, because the table may have rows.
-std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns, const mysql::Server& server,
-                            const Options& options);
+std::string add_columns_sql(const Statement& statement, std::span<const Column* const> columns,
+                            const mysql::Server& server, const Options& options);
 
 }  // namespace highwater::connect::jdbc_sink::my

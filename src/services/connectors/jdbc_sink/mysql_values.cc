@@ -42,7 +42,8 @@ struct Moment {
 using Meaning = Moment::Meaning;
 
 Moment moment_of(Meaning meaning, std::int64_t count, std::int64_t per_second) {
-  if (meaning == Meaning::date) return {meaning, std::clamp<std::int64_t>(count, INT32_MIN, INT32_MAX) * seconds_per_day};
+  if (meaning == Meaning::date)
+    return {meaning, std::clamp<std::int64_t>(count, INT32_MIN, INT32_MAX) * seconds_per_day};
   if (meaning == Meaning::duration) return {meaning, count / per_second, count % per_second * (nano / per_second)};
   return {meaning, floor_div(count, per_second), floor_mod(count, per_second) * (nano / per_second)};
 }
@@ -110,11 +111,13 @@ class Literal {
       case Form::date:
         return is_count ? append_plain(value) : append_moment(moment_of(Meaning::date, value.as_int(), 1));
       case Form::duration:
-        return target_.kind != Kind::time ? append_plain(value) : append_moment(moment_of(Meaning::duration, value.as_int(), micro));
+        return target_.kind != Kind::time ? append_plain(value)
+                                          : append_moment(moment_of(Meaning::duration, value.as_int(), micro));
       case Form::time:
       case Form::timestamp:
         if (is_count) break;
-        return append_moment(moment_of(type.form == Form::time ? Meaning::duration : Meaning::wall_clock, value.as_int(), type.per_second));
+        return append_moment(moment_of(type.form == Form::time ? Meaning::duration : Meaning::wall_clock,
+                                       value.as_int(), type.per_second));
       case Form::variable_decimal: {
         HW_ASSIGN(const Decimal number, variable_decimal(value));
         return append_number(number);
@@ -146,7 +149,9 @@ class Literal {
     if (type == Type::string) return append_string(value.as_string());
     if (type == Type::bytes) return append_bytes(value.as_string());
     if (serde::is_temporal(type)) {
-      const Meaning meaning = type == Type::date ? Meaning::date : type == Type::time ? Meaning::duration : Meaning::instant;
+      const Meaning meaning = type == Type::date   ? Meaning::date
+                              : type == Type::time ? Meaning::duration
+                                                   : Meaning::instant;
       return append_moment(moment_of(meaning, value.as_int(), 1000));
     }
     if (serde::is_float(type)) return append_float(value);
@@ -174,7 +179,8 @@ class Literal {
     }
     if (!is_utf8(text)) return misfit("text that is not UTF-8");
     // A number that is no member would be taken as the position of one.
-    if (target_.kind == Kind::enumeration && Decimal::parse(trim(text)) && !target_.type.contains(mysql::quote_text(text)))
+    if (target_.kind == Kind::enumeration && Decimal::parse(trim(text)) &&
+        !target_.type.contains(mysql::quote_text(text)))
       return misfit("a number that is no member");
     mysql::append_text(sql_, text);
     return {};
@@ -194,9 +200,11 @@ class Literal {
   // `bytes` are little-endian.
   Result<void> append_bits(std::string_view bytes) {
     bytes = bytes.substr(0, bytes.find_last_not_of('\0') + 1);
-    if (bytes.size() > 8 || (target_.kind != Kind::bit && target_.kind != Kind::exact)) return misfit("this string of bits");
+    if (bytes.size() > 8 || (target_.kind != Kind::bit && target_.kind != Kind::exact))
+      return misfit("this string of bits");
     std::uint64_t number = 0;
-    for (std::size_t i = 0; i < bytes.size(); ++i) number |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);
+    for (std::size_t i = 0; i < bytes.size(); ++i)
+      number |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);
     sql_ += std::to_string(number);
     return {};
   }
@@ -239,7 +247,8 @@ class Literal {
     double nearest = number.to_double();
     const bool is_single = target_.kind == Kind::float32;
     // The shortest text of the largest float is above it.
-    if (!(std::abs(nearest) <= (is_single ? 3.4028235e38 : std::numeric_limits<double>::max()))) return misfit("this number");
+    if (!(std::abs(nearest) <= (is_single ? 3.4028235e38 : std::numeric_limits<double>::max())))
+      return misfit("this number");
     std::string shortest;
     if (is_single) {
       nearest = static_cast<float>(nearest);
@@ -258,9 +267,11 @@ class Literal {
     if (target_.kind == Kind::float32 || target_.kind == Kind::float64) return append_approximate(number);
     if (number.precision() - number.scale() > max_precision) return misfit("this number");
     // MySQL adds a century to a year of two digits, and takes a negative number as 64 bits.
-    if ((target_.kind == Kind::year && number.sign() != 0 && number < Decimal(100)) || (target_.kind == Kind::bit && number.sign() < 0))
+    if ((target_.kind == Kind::year && number.sign() != 0 && number < Decimal(100)) ||
+        (target_.kind == Kind::bit && number.sign() < 0))
       return misfit("this number");
-    sql_ += (is_rounded ? number.with_scale(*target_.scale, serde::Rounding::half_up).value_or(number) : number).to_string();
+    sql_ += (is_rounded ? number.with_scale(*target_.scale, serde::Rounding::half_up).value_or(number) : number)
+                .to_string();
     return {};
   }
 
@@ -276,7 +287,8 @@ class Literal {
     if (!is_utf8(text)) return misfit("text that is not UTF-8");
     const std::size_t point = text.rfind('.');
     const std::size_t last = text.find_last_not_of('0');
-    if (point != std::string_view::npos && text.contains(':') && std::cmp_greater(last - point, *target_.scale)) HW_TRY(round());
+    if (point != std::string_view::npos && text.contains(':') && std::cmp_greater(last - point, *target_.scale))
+      HW_TRY(round());
     mysql::append_text(sql_, text);
     return {};
   }
@@ -284,7 +296,8 @@ class Literal {
   Result<void> append_moment(Moment moment) {
     const bool is_text = target_.kind == Kind::text;
     const bool is_duration = moment.meaning == Meaning::duration;
-    if (target_.kind == Kind::year && moment.meaning == Meaning::date) return append_year(moment.seconds / seconds_per_day);
+    if (target_.kind == Kind::year && moment.meaning == Meaning::date)
+      return append_year(moment.seconds / seconds_per_day);
     if (!is_text && (!is_temporal(target_.kind) || is_duration != (target_.kind == Kind::time)))
       return misfit(is_duration ? "a time" : "a date or timestamp");
     const auto is_in_range = [&] { return moment.seconds >= first_second && moment.seconds <= last_second; };
@@ -324,10 +337,18 @@ Kind kind_named(std::string_view name) {
   constexpr std::pair<Kind, std::string_view> kinds[] = {
       {Kind::exact, "tinyint,smallint,mediumint,int,bigint,decimal,boolean"},
       {Kind::binary, "binary,varbinary,tinyblob,blob,mediumblob,longblob"},
-      {Kind::geometry, "geometry,point,linestring,polygon,multipoint,multilinestring,multipolygon,geomcollection,geometrycollection"},
-      {Kind::enumeration, "enum,set"}, {Kind::json, "json"}, {Kind::float32, "float"}, {Kind::float64, "double"},
-      {Kind::bit, "bit"}, {Kind::year, "year"}, {Kind::date, "date"}, {Kind::time, "time"},
-      {Kind::datetime, "datetime"}, {Kind::timestamp, "timestamp"}};
+      {Kind::geometry,
+       "geometry,point,linestring,polygon,multipoint,multilinestring,multipolygon,geomcollection,geometrycollection"},
+      {Kind::enumeration, "enum,set"},
+      {Kind::json, "json"},
+      {Kind::float32, "float"},
+      {Kind::float64, "double"},
+      {Kind::bit, "bit"},
+      {Kind::year, "year"},
+      {Kind::date, "date"},
+      {Kind::time, "time"},
+      {Kind::datetime, "datetime"},
+      {Kind::timestamp, "timestamp"}};
   for (const auto& [kind, names] : kinds)
     if (jdbc::is_in(names, name)) return kind;
   return Kind::text;
@@ -336,7 +357,8 @@ Kind kind_named(std::string_view name) {
 std::string decimal_type(const Schema& schema, const Options& options) {
   const int scale = std::clamp(schema.scale(), 0, max_scale);
   const bool is_known = options.is_debezium && schema.precision() > 0 && scale == schema.scale();
-  return fmt::format("decimal({},{})", is_known ? std::clamp(schema.precision(), scale, max_precision) : max_precision, scale);
+  return fmt::format("decimal({},{})", is_known ? std::clamp(schema.precision(), scale, max_precision) : max_precision,
+                     scale);
 }
 
 }  // namespace

@@ -70,7 +70,8 @@ Options read_options(Config& config) {
   } else {
     config.reject(zone_key, zone.error().text);
   }
-  options.address = jdbc::read_address(config, options.is_debezium ? "connection.username" : "connection.user", jdbc::Access::write);
+  options.address =
+      jdbc::read_address(config, options.is_debezium ? "connection.username" : "connection.user", jdbc::Access::write);
   options.may_round = config.flag("highwater.allow.rounding");
   if (config.has("highwater.allow.rounding") && !options.may_round && !jdbc::is_mysql_url(config.text(jdbc::url_key)))
     config.reject("highwater.allow.rounding", "PostgreSQL always rounds to the precision of a column");

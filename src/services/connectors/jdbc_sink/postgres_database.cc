@@ -1,5 +1,6 @@
-// The sink's dialect for PostgreSQL. A transaction is one pipeline with unnamed statements and local settings, so it needs
-// nothing of an earlier session, and the server infers the types of its parameters from the columns as they are now.
+// The sink's dialect for PostgreSQL. A transaction is one pipeline with unnamed statements and local settings, so it
+// needs nothing of an earlier session, and the server infers the types of its parameters from the columns as they are
+// now.
 #include <fmt/core.h>
 
 #include <array>
@@ -157,7 +158,8 @@ TaskResult<bool> PostgresDatabase::forget_changed_tables(std::span<const Change>
 TaskResult<Outcome> PostgresDatabase::write(std::span<const Change> changes) {
   for (int number = 1;; ++number) {
     HW_TRY(prepare_statements(changes, [&](const Statement& statement) {
- return prepared_.contains(&statement) ? TaskResult<>() : prepare(statement); }));
+      return prepared_.contains(&statement) ? TaskResult<>() : prepare(statement);
+    }));
     HW_ASSIGN(Attempt tried, attempt(changes));
     if (!tried.error && !tried.outcome.refusal) return std::move(tried.outcome);
     HW_ASSIGN(const bool has_changed, forget_changed_tables(changes));

@@ -20,7 +20,7 @@ TEST_CASE("names stay names in every statement") {
   };
   const auto upsert = plan(Statement::Action::write, row);
   CHECK(change_sql(*upsert) == R"(INSERT INTO "s"."t""" ("id", "a""; {0}") VALUES ($1, $2) ON CONFLICT ("id") )"
-                       R"(DO UPDATE SET "a""; {0}" = EXCLUDED."a""; {0}")");
+                               R"(DO UPDATE SET "a""; {0}" = EXCLUDED."a""; {0}")");
   CHECK(create_table_sql(*upsert, options).contains(R"("a""; {0}" text DEFAULT 'it''s' NOT NULL, PRIMARY KEY ("id"))"));
   CHECK(change_sql(*plan(Statement::Action::remove, {})) == R"(DELETE FROM "s"."t""" WHERE "id" = $1)");
 

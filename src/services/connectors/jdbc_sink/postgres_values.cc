@@ -53,8 +53,8 @@ std::optional<std::string> original_type(const Schema& schema, const Options& op
 // MySQL's TIME is a duration. A negative one fits an interval.
 void append_time(std::string& out, std::int64_t count, std::int64_t per_second) {
   const std::int64_t seconds = std::abs(count / per_second);
-  fmt::format_to(std::back_inserter(out), "{}{:02}:{:02}:{:02}.{:09}", count < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
-                 std::abs(count % per_second) * (1000 * micro / per_second));
+  fmt::format_to(std::back_inserter(out), "{}{:02}:{:02}:{:02}.{:09}", count < 0 ? "-" : "", seconds / 3600,
+                 seconds / 60 % 60, seconds % 60, std::abs(count % per_second) * (1000 * micro / per_second));
 }
 
 // `time` goes between the date and the era.

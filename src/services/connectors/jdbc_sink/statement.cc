@@ -129,7 +129,8 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
   for (Column& column : statement.columns) {
     auto name = dialect.checked_name(column.name, options);
     if (!name) return std::unexpected(name.error());
-    if (!names.insert(dialect.column_id(*name)).second) return failure(fmt::format("two fields are the column {}", printable(*name)));
+    if (!names.insert(dialect.column_id(*name)).second)
+      return failure(fmt::format("two fields are the column {}", printable(*name)));
     column.name = std::move(*name);
     if (column.source == Source::value_field && !options.placeholder.empty())
       column.unavailable = postgres::unavailable_value(column.schema, options.placeholder);

@@ -43,8 +43,8 @@ struct Statement {
 
   Action action = Action::write;
   InsertMode mode = InsertMode::insert;  // of write and amend
-  std::string table;            // quoted
-  std::vector<Column> columns;  // keys first
+  std::string table;                     // quoted
+  std::vector<Column> columns;           // keys first
   std::size_t key_count = 0;
   const Statement* complete = nullptr;  // the one that without() made this from, and which outlives it
 };

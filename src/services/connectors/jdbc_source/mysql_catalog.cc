@@ -44,10 +44,13 @@ bool is_write(std::string_view text) {
 TaskResult<std::vector<TableName>> list_tables(mysql::Connection& connection, const Options& options) {
   const bool has_pattern = !options.schema_pattern.empty();
   const std::string is_chosen = has_pattern ? "table_schema LIKE " + quote_text(options.schema_pattern)
-                                : options.address.mysql->settings.database.empty() ? "TRUE" : "table_schema = DATABASE()";
+                                : options.address.mysql->settings.database.empty() ? "TRUE"
+                                                                                   : "table_schema = DATABASE()";
   // A list reaches into another database only if it names that.
-  const bool names_databases = !has_pattern && (!options.included.empty() ||
-      std::ranges::any_of(options.whitelist, [](const std::string& entry) { return entry.contains('.'); }));
+  const bool names_databases =
+      !has_pattern &&
+      (!options.included.empty() ||
+       std::ranges::any_of(options.whitelist, [](const std::string& entry) { return entry.contains('.'); }));
   HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format(tables_query, is_chosen, names_databases)));
   std::vector<TableName> tables;
   for (int row = 0; row < rows.size(); ++row) {
@@ -90,42 +93,49 @@ TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& conne
   HW_TRY(connection.execute("SET sql_select_limit = 18446744073709551615"));
   const auto field = std::ranges::find(fields, column, &mysql::Field::name);
   if (field == fields.end() || field->origin_table.empty()) return std::nullopt;
-  const auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", quote_name(field->origin_database, field->origin_table)));
+  const auto shape = connection.query(
+      fmt::format("SELECT * FROM {} LIMIT 0", quote_name(field->origin_database, field->origin_table)));
   if (!shape && shape.error().is_retriable()) return std::unexpected(shape.error());
   const int index = shape ? shape->column(field->origin_name) : -1;
   if (index < 0 || !shape->fields()[static_cast<std::size_t>(index)].is_auto_increment) return std::nullopt;
   return NumberedTable{{field->origin_database, field->origin_table}, field->origin_name};
 }
 
-TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered, const RowSamples& earlier) {
+TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered,
+                                   const RowSamples& earlier) {
   const std::string table = quote_name(numbered.table.schema, numbered.table.name);
   const std::string id = quote_name(numbered.column);
   HW_ASSIGN(const mysql::Rows shape, connection.query(fmt::format("SELECT * FROM {} LIMIT 0", table)));
   std::string list = id;
   std::vector<std::uint32_t> columns;
   for (const mysql::Field& field : shape.fields()) {
-    if (field.name == numbered.column || field.type == geometry_type || columns.size() == RowSamples::max_columns) continue;
-    columns.push_back(crypto::crc32c(as_bytes(fmt::format("{} {} {}", field.name, field.type, field.decimals))) & 0xffff);
-    list += field.collation == mysql::binary_collation ? fmt::format(", CRC32({})", quote_name(field.name))
+    if (field.name == numbered.column || field.type == geometry_type || columns.size() == RowSamples::max_columns)
+      continue;
+    columns.push_back(crypto::crc32c(as_bytes(fmt::format("{} {} {}", field.name, field.type, field.decimals))) &
+                      0xffff);
+    list += field.collation == mysql::binary_collation
+                ? fmt::format(", CRC32({})", quote_name(field.name))
                 : fmt::format(", CRC32(CONVERT({} USING utf8mb4))", quote_name(field.name));
   }
   HW_ASSIGN(const mysql::Rows ends, connection.query(fmt::format("SELECT MIN({0}), MAX({0}) FROM {1}", id, table)));
   std::string ids = fmt::format("{}, {}", ends.integer(0, 0), ends.integer(0, 1));
   for (const auto& entry : earlier.rows) ids += fmt::format(", {}", entry.first);
-  HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format("SELECT {} FROM {} WHERE {} IN ({}) LIMIT 100", list, table, id, ids)));
+  HW_ASSIGN(const mysql::Rows rows,
+            connection.query(fmt::format("SELECT {} FROM {} WHERE {} IN ({}) LIMIT 100", list, table, id, ids)));
   RowSamples samples;
   for (int row = 0; row < rows.size(); ++row) {
     RowSamples::Row& sample = samples.rows[rows.integer(row, 0)];
-    for (int index = 1; const std::uint32_t column : columns) sample[column] = static_cast<std::uint32_t>(rows.integer(row, index++));
+    for (int index = 1; const std::uint32_t column : columns)
+      sample[column] = static_cast<std::uint32_t>(rows.integer(row, index++));
   }
   return samples;
 }
 
 TaskResult<std::int64_t> innodb_table_id(mysql::Connection& connection, const TableName& table) {
   const std::string name = table.schema + "/" + table.name;
-  const auto rows = connection.query(
-      fmt::format("SELECT MIN(table_id) FROM information_schema.innodb_{}tables WHERE name = {} OR LOCATE({}, name) = 1",
-                  connection.server().is_mysql_since(80000) ? "" : "sys_", quote_text(name), quote_text(name + "#p#")));
+  const auto rows = connection.query(fmt::format(
+      "SELECT MIN(table_id) FROM information_schema.innodb_{}tables WHERE name = {} OR LOCATE({}, name) = 1",
+      connection.server().is_mysql_since(80000) ? "" : "sys_", quote_text(name), quote_text(name + "#p#")));
   if (!rows && rows.error().is_retriable()) return std::unexpected(rows.error());
   return rows ? rows->integer(0, 0) : 0;
 }
@@ -137,8 +147,9 @@ TaskResult<std::optional<std::int64_t>> next_id(mysql::Connection& connection, c
     if (!uncached && uncached.error().is_retriable()) return std::unexpected(uncached.error());
   }
   HW_ASSIGN(const mysql::Rows rows,
-            connection.query(fmt::format("SELECT auto_increment FROM information_schema.tables WHERE table_schema = {} AND table_name = {}",
-                                         quote_text(table.schema), quote_text(table.name))));
+            connection.query(fmt::format(
+                "SELECT auto_increment FROM information_schema.tables WHERE table_schema = {} AND table_name = {}",
+                quote_text(table.schema), quote_text(table.name))));
   return whole_number<std::int64_t>(rows.text(0, 0));
 }
 

@@ -33,7 +33,8 @@ struct NumberedTable {
 TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection, const std::string& query,
                                                         const std::string& column);
 // The first and the last row, and those with the ids of `earlier`. Without table_id.
-TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered, const RowSamples& earlier);
+TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered,
+                                   const RowSamples& earlier);
 // 0 if it is not known.
 TaskResult<std::int64_t> innodb_table_id(mysql::Connection& connection, const TableName& table);
 TaskResult<std::optional<std::int64_t>> next_id(mysql::Connection& connection, const TableName& table);

@@ -38,7 +38,11 @@ const char* type_of(const mysql::Field& field, const jdbc::MysqlAddress& address
     case FieldType::big:
       return "int8";
     case FieldType::bit:
-      return is_flag ? "flag" : field.length < 8 ? "int1" : field.length < 16 ? "int2" : field.length < 32 ? "int4" : "int8";
+      return is_flag             ? "flag"
+             : field.length < 8  ? "int1"
+             : field.length < 16 ? "int2"
+             : field.length < 32 ? "int4"
+                                 : "int8";
     case FieldType::float32:
       return "float4";
     case FieldType::float64:
@@ -66,7 +70,10 @@ const char* type_of(const mysql::Field& field, const jdbc::MysqlAddress& address
 }  // namespace
 
 ResultColumn mysql_column(const mysql::Field& field, const jdbc::MysqlAddress& address) {
-  ResultColumn column{.name = field.name, .type = type_of(field, address), .is_required = !field.is_nullable, .is_serial = field.is_auto_increment};
+  ResultColumn column{.name = field.name,
+                      .type = type_of(field, address),
+                      .is_required = !field.is_nullable,
+                      .is_serial = field.is_auto_increment};
   if (column.type.starts_with("timestamp")) column.modifier = field.decimals;
   if (column.type == "numeric") {
     const std::uint32_t precision = field.length - (field.decimals > 0 ? 1 : 0) - (field.is_unsigned ? 0 : 1);

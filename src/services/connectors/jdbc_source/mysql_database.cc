@@ -77,7 +77,8 @@ class MysqlReader final : public TableReader {
     if (order_) {
       HW_ASSIGN(const std::string condition, safe_condition(batch, now_ms));
       if (condition.empty()) return false;
-      sql = fmt::format("SELECT {}, {} FROM {} WHERE {} ORDER BY {}", list_, keys_->key_columns(), relation_, condition, keys_->row_order());
+      sql = fmt::format("SELECT {}, {} FROM {} WHERE {} ORDER BY {}", list_, keys_->key_columns(), relation_, condition,
+                        keys_->row_order());
     } else {
       // A derived table may lose the query's order.
       sql = table_.name.empty() && !converts_ ? options_->query : fmt::format("SELECT {} FROM {}", list_, relation_);
@@ -116,7 +117,8 @@ class MysqlReader final : public TableReader {
     // This locks the tables against changes of their columns.
     auto shape = connection().query(fmt::format("SELECT * FROM {} LIMIT 0", relation_));
     // The table may be created later, or have been dropped since the search for tables.
-    if (!shape && connection().last_error_code() == codes::unknown_table) shape.error().kind = TaskError::Kind::retriable;
+    if (!shape && connection().last_error_code() == codes::unknown_table)
+      shape.error().kind = TaskError::Kind::retriable;
     if (!shape) return cannot_read(std::move(shape.error()));
     std::vector<ResultColumn> columns;
     list_.clear();
@@ -124,7 +126,8 @@ class MysqlReader final : public TableReader {
     for (const mysql::Field& field : shape->fields()) {
       columns.push_back(mysql_column(field, *options_->address.mysql));
       const char* conversion = mysql_conversion(field);
-      list_ += fmt::format("{}{}{}", list_.empty() ? "" : ", ", mysql::quote_name(field.name), conversion == nullptr ? "" : conversion);
+      list_ += fmt::format("{}{}{}", list_.empty() ? "" : ", ", mysql::quote_name(field.name),
+                           conversion == nullptr ? "" : conversion);
       converts_ = converts_ || conversion != nullptr;
     }
     HW_ASSIGN(const bool has_changed, adopt_columns(std::move(columns)));
@@ -140,13 +143,16 @@ class MysqlReader final : public TableReader {
     HW_ASSIGN(const mysql::Rows now, connection().query("SELECT UNIX_TIMESTAMP()"));
     const std::int64_t shift = offset - options_->zone.offset_at(now.integer(0, 0) * 1000);
     if (shift != 0 && !order_->has_zone()) {
-      warn_once("The server's time zone is not db.timezone. If the DATETIME columns have the server's time, rows are "
-                "delayed or missed; then set db.timezone to the server's zone");
+      warn_once(
+          "The server's time zone is not db.timezone. If the DATETIME columns have the server's time, rows are "
+          "delayed or missed; then set db.timezone to the server's zone");
     }
     if (shift != 0 && order_->has_zone() && delivered_.time_us && !is_utc_) {
-      return cannot_read({.text = fmt::format(
-          R"(the server's time zone is not db.timezone, so an offset of Confluent's source is shifted; subtract {} from its )"
-          R"(timestamp, and PATCH it with "{}": "{}")", shift * 1000, storage_member, utc_mark)});
+      return cannot_read(
+          {.text = fmt::format(
+               R"(the server's time zone is not db.timezone, so an offset of Confluent's source is shifted; subtract {} from its )"
+               R"(timestamp, and PATCH it with "{}": "{}")",
+               shift * 1000, storage_member, utc_mark)});
     }
     is_utc_ = order_->has_zone();
     return {};
@@ -192,8 +198,12 @@ class MysqlReader final : public TableReader {
       is_locked_out = !key && connections_.written->last_error_code() == codes::lock_wait_timeout;
       return key;
     };
-    auto found = recent_->compare(next_written, [&](const RowKey& least) { return committed.next(std::max(recent_->start(), std::optional(keys_->last_before(least)))); },
-                                  pass_start_, now_ms);
+    auto found = recent_->compare(
+        next_written,
+        [&](const RowKey& least) {
+          return committed.next(std::max(recent_->start(), std::optional(keys_->last_before(least))));
+        },
+        pass_start_, now_ms);
     // An ALTER TABLE waits for this transaction, and the second connection for that.
     if (is_locked_out) found = RecentRows::Findings();
     if (!found) return found;
@@ -204,8 +214,9 @@ class MysqlReader final : public TableReader {
 
   TaskResult<RowKey> within_limit(const RowKey& last) {
     if (options_->row_limit == 0) return last;
-    const auto rows = connection().query(fmt::format("SELECT {} FROM {} WHERE {} ORDER BY {} LIMIT 1 OFFSET {}", keys_->key_columns(),
-                                                     relation_, keys_->range(pass_start_, last), keys_->row_order(), options_->row_limit - 1));
+    const auto rows = connection().query(fmt::format("SELECT {} FROM {} WHERE {} ORDER BY {} LIMIT 1 OFFSET {}",
+                                                     keys_->key_columns(), relation_, keys_->range(pass_start_, last),
+                                                     keys_->row_order(), options_->row_limit - 1));
     if (!rows) return cannot_read(rows.error());
     const auto key = keys_->key_of(rows->cell(0, 0), rows->cell(0, 1));
     return key ? keys_->last_with(*key) : last;
@@ -247,7 +258,8 @@ class MysqlReader final : public TableReader {
       if (next && next <= delivered_.id) return ids_began_again(fmt::format("its next id is {}", *next));
     }
     if (now.rows.begin()->first <= delivered_.id) {
-      if (const auto evidence = samples_.evidence_of_refill(now, connections_.first_id)) return ids_began_again(*evidence);
+      if (const auto evidence = samples_.evidence_of_refill(now, connections_.first_id))
+        return ids_began_again(*evidence);
     }
     while (now.rows.size() > 2) now.rows.erase(std::next(now.rows.begin()));
     if (std::exchange(samples_, now) != now && delivered_.id) store_offset(batch);
@@ -277,7 +289,9 @@ class MysqlDatabase final : public Database {
 
   TaskResult<> connect() override {
     // An idle connection ends after wait_timeout, which is no failure to report.
-    const auto is_open = [](std::optional<mysql::Connection>& connection) { return connection && !connection->is_closed(); };
+    const auto is_open = [](std::optional<mysql::Connection>& connection) {
+      return connection && !connection->is_closed();
+    };
     if (is_open(connections_.committed) && (options_.is_bulk() || is_open(connections_.written))) return {};
     HW_ASSIGN(connections_.committed, open("REPEATABLE READ"));
     if (options_.is_bulk()) return {};
@@ -287,7 +301,8 @@ class MysqlDatabase final : public Database {
     HW_ASSIGN(const mysql::Rows first, connections_.committed->query(identity));
     HW_ASSIGN(const mysql::Rows second, connections_.written->query(identity));
     connections_.first_id = first.integer(0, 1);
-    if (first.text(0, 0) != second.text(0, 0)) return retriable("The two connections of the task have reached different servers");
+    if (first.text(0, 0) != second.text(0, 0))
+      return retriable("The two connections of the task have reached different servers");
     return {};
   }
 
@@ -299,21 +314,26 @@ class MysqlDatabase final : public Database {
     if (replica.text(0, 0) != "0") {
       context_.log().warn(
           "The server is read-only. A replica does not show the primary's open transactions, so rows that commit over "
-          "{} ms late are not read; use timestamp.delay.interval.ms, or the primary", options_.open_transaction_wait_ms);
+          "{} ms late are not read; use timestamp.delay.interval.ms, or the primary",
+          options_.open_transaction_wait_ms);
     }
     if (!options_.uses_time) return {};
     const auto probe = connections_.committed->query("SELECT 1 FROM information_schema.innodb_metrics LIMIT 1");
     if (!probe && probe.error().is_retriable()) return std::unexpected(probe.error());
     if (!probe) {
       context_.log().warn(
-          "The user lacks the PROCESS privilege, so the source cannot wait for running statements. It misses the rows of "
+          "The user lacks the PROCESS privilege, so the source cannot wait for running statements. It misses the rows "
+          "of "
           "one that runs for over {} ms before it writes them, or while the task restarts; grant PROCESS, or use "
-          "timestamp.delay.interval.ms", options_.open_transaction_wait_ms);
+          "timestamp.delay.interval.ms",
+          options_.open_transaction_wait_ms);
     }
     return {};
   }
 
-  TaskResult<std::vector<TableName>> list_tables() override { return jdbc_source::list_tables(*connections_.committed, options_); }
+  TaskResult<std::vector<TableName>> list_tables() override {
+    return jdbc_source::list_tables(*connections_.committed, options_);
+  }
 
   std::unique_ptr<TableReader> make_reader(TableName table) override {
     return std::make_unique<MysqlReader>(std::move(table), options_, context_, connections_);
@@ -321,7 +341,8 @@ class MysqlDatabase final : public Database {
 
  private:
   TaskResult<mysql::Connection> open(std::string_view isolation) const {
-    HW_ASSIGN(mysql::Connection connection, jdbc::open_connection(*options_.address.mysql, jdbc::Access::read, context_));
+    HW_ASSIGN(mysql::Connection connection,
+              jdbc::open_connection(*options_.address.mysql, jdbc::Access::read, context_));
     HW_TRY(connection.execute(fmt::format("SET SESSION TRANSACTION ISOLATION LEVEL {}, READ ONLY", isolation)));
     // One result waits while the server sorts the other, and while Kafka is slow.
     HW_TRY(connection.execute("SET net_write_timeout = 3600"));

@@ -25,7 +25,8 @@ std::int64_t pack(const datetime::CivilDate& date, std::int64_t time_us) {
 std::int64_t pack(std::int64_t stored_us) {
   const datetime::CivilDate date = datetime::civil_from_days(datetime::floor_div(stored_us, us_per_day));
   if (date.year < 1) return 0;
-  return date.year > 9999 ? pack({9999, 12, 31}, us_per_day - 1) : pack(date, datetime::floor_mod(stored_us, us_per_day));
+  return date.year > 9999 ? pack({9999, 12, 31}, us_per_day - 1)
+                          : pack(date, datetime::floor_mod(stored_us, us_per_day));
 }
 
 std::string literal_of(std::int64_t packed) {
@@ -33,8 +34,8 @@ std::string literal_of(std::int64_t packed) {
   if (packed <= 0) return "0";
   const std::int64_t day = packed / us_per_day;
   const std::int64_t second = packed % us_per_day / 1'000'000;
-  return fmt::format("'{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:06}'", day / days / months, day / days % months, day % days,
-                     second / 3600, second / 60 % 60, second % 60, packed % 1'000'000);
+  return fmt::format("'{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:06}'", day / days / months, day / days % months,
+                     day % days, second / 3600, second / 60 % 60, second % 60, packed % 1'000'000);
 }
 
 // The primary key, or else the columns whose values two reads of the same row agree in.
@@ -51,13 +52,17 @@ std::string hash_of(std::span<const mysql::Field> fields, const TableName& table
 
 }  // namespace
 
-MysqlOrder::MysqlOrder(const RowOrder& order, std::span<const mysql::Field> fields, const TableName& table, const Options& options)
+MysqlOrder::MysqlOrder(const RowOrder& order, std::span<const mysql::Field> fields, const TableName& table,
+                       const Options& options)
     : order_(&order), options_(&options), id_(options.uses_id ? order.id_sql() : hash_of(fields, table, options)) {
   // Null sorts last in an offset.
-  if (options.uses_id && options.uses_time && !order.id_column().is_required) id_ = fmt::format("COALESCE({}, {})", id_, INT64_MAX);
+  if (options.uses_id && options.uses_time && !order.id_column().is_required)
+    id_ = fmt::format("COALESCE({}, {})", id_, INT64_MAX);
 }
 
-std::string MysqlOrder::key_columns() const { return fmt::format("{} AS `highwater time`, {} AS `highwater id`", order_->time_sql(), id_); }
+std::string MysqlOrder::key_columns() const {
+  return fmt::format("{} AS `highwater time`, {} AS `highwater id`", order_->time_sql(), id_);
+}
 
 std::string MysqlOrder::key_order() const { return options_->uses_time ? order_->time_sql() + ", " + id_ : id_; }
 
@@ -67,14 +72,19 @@ std::optional<RowKey> MysqlOrder::key_of(Cell time, Cell id) const {
   const auto number = whole_number<std::int64_t>(id.value_or(""));
   if (!number || (options_->uses_time && time.value_or("").size() < 19)) return std::nullopt;
   if (!options_->uses_time) return RowKey{0, *number};
-  const auto part = [&](std::size_t at, std::size_t size) { return whole_number<int>(time->substr(at, size)).value_or(0); };
-  return RowKey{pack({part(0, 4), part(5, 2), part(8, 2)}, postgres::parse_time(time->substr(11)).value_or(0) % us_per_day), *number};
+  const auto part = [&](std::size_t at, std::size_t size) {
+    return whole_number<int>(time->substr(at, size)).value_or(0);
+  };
+  return RowKey{
+      pack({part(0, 4), part(5, 2), part(8, 2)}, postgres::parse_time(time->substr(11)).value_or(0) % us_per_day),
+      *number};
 }
 
 std::optional<RowKey> MysqlOrder::key_of(const Position& position) const {
   if (!options_->uses_time) return position.id ? std::optional(RowKey{0, *position.id}) : std::nullopt;
   if (!position.time_us) return std::nullopt;
-  return RowKey{pack(order_->stored_time(*position.time_us)), options_->uses_id ? position.id.value_or(INT64_MIN) : INT64_MAX};
+  return RowKey{pack(order_->stored_time(*position.time_us)),
+                options_->uses_id ? position.id.value_or(INT64_MIN) : INT64_MAX};
 }
 
 // INT64_MIN is no row's id, so such a key stands before all rows of its time.
@@ -87,7 +97,8 @@ RowKey MysqlOrder::last_before(const RowKey& key) const {
 RowKey MysqlOrder::last_with(const RowKey& key) const { return {key.time, options_->uses_time ? INT64_MAX : key.id}; }
 
 std::string MysqlOrder::range(const std::optional<RowKey>& after, const RowKey& last) const {
-  if (!options_->uses_time) return fmt::format("{} <= {}{}", id_, last.id, after ? fmt::format(" AND {} > {}", id_, after->id) : "");
+  if (!options_->uses_time)
+    return fmt::format("{} <= {}{}", id_, last.id, after ? fmt::format(" AND {} > {}", id_, after->id) : "");
   const std::string& time = order_->time_sql();
   const std::string end = fmt::format("{} {} {}", time, last.id == INT64_MAX ? "<=" : "<", literal_of(last.time));
   if (!after) return end;

@@ -15,7 +15,8 @@ namespace highwater::connect::jdbc_source {
 class MysqlOrder {
  public:
   // `order` and `options` outlive the object.
-  MysqlOrder(const RowOrder& order, std::span<const mysql::Field> fields, const TableName& table, const Options& options);
+  MysqlOrder(const RowOrder& order, std::span<const mysql::Field> fields, const TableName& table,
+             const Options& options);
 
   // The two columns that key_of() reads.
   std::string key_columns() const;

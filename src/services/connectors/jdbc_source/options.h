@@ -44,8 +44,8 @@ enum class NumericMapping : std::uint8_t { none, precision_only, best_fit, best_
 struct Options {
   jdbc::Address address;
   std::string topic_prefix;
-  std::string query;   // empty: tables are read
-  std::string suffix;  // of each query
+  std::string query;           // empty: tables are read
+  std::string suffix;          // of each query
   std::int64_t row_limit = 0;  // taken out of it for MySQL, which has no WITH TIES; 0: none
 
   std::string schema_pattern;  // for LIKE

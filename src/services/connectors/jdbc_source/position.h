@@ -10,7 +10,7 @@
 namespace highwater::connect::jdbc_source {
 
 inline constexpr std::int64_t max_time_ms = INT64_MAX / 1000 - 86'400'000;  // has microseconds in any zone
-inline constexpr char storage_member[] = "highwater.storage";               // of an offset: what a dialect keeps with it
+inline constexpr char storage_member[] = "highwater.storage";  // of an offset: what a dialect keeps with it
 
 struct Position {
   std::optional<std::int64_t> time_us;  // since 1970 in UTC

@@ -29,8 +29,11 @@ std::string describe_transaction(const OpenTransaction& transaction) {
 
 class PostgresReader final : public TableReader {
  public:
-  PostgresReader(TableName table, const Options& options, SourceContext& context, std::optional<postgres::Connection>& connection)
-      : TableReader(std::move(table), options, context), connection_(connection), late_commits_(options.open_transaction_wait_ms) {}
+  PostgresReader(TableName table, const Options& options, SourceContext& context,
+                 std::optional<postgres::Connection>& connection)
+      : TableReader(std::move(table), options, context),
+        connection_(connection),
+        late_commits_(options.open_transaction_wait_ms) {}
 
  private:
   TaskResult<bool> start_query(SourceBatch& batch, std::int64_t now_ms) override {
@@ -90,16 +93,16 @@ class PostgresReader final : public TableReader {
     const bool by_time = options_->uses_time;
     HW_ASSIGN(const auto bound, by_time ? current_time(batch) : highest_new_id(batch));
     if (!bound) return std::nullopt;
-  HW_ASSIGN(std::vector<OpenTransaction> open, list_open_transactions(*connection_, *options_));
-  // One that writes later gets higher ids, but its now() is the time at which it began.
-  if (!by_time) std::erase_if(open, [](const OpenTransaction& transaction) { return !transaction.writes; });
-  const LateCommits::Verdict verdict = late_commits_.advance(*bound, open, now_ms);
-  for (const OpenTransaction& transaction : verdict.abandoned) {
-    if (options_->open_transaction_wait_ms == 0) break;
-    context_->log().warn("No longer waiting for {}. If it still writes to {} with its now(), those rows are not read",
-                         describe_transaction(transaction), title_);
-  }
-  if (verdict.bound) return verdict.bound;
+    HW_ASSIGN(std::vector<OpenTransaction> open, list_open_transactions(*connection_, *options_));
+    // One that writes later gets higher ids, but its now() is the time at which it began.
+    if (!by_time) std::erase_if(open, [](const OpenTransaction& transaction) { return !transaction.writes; });
+    const LateCommits::Verdict verdict = late_commits_.advance(*bound, open, now_ms);
+    for (const OpenTransaction& transaction : verdict.abandoned) {
+      if (options_->open_transaction_wait_ms == 0) break;
+      context_->log().warn("No longer waiting for {}. If it still writes to {} with its now(), those rows are not read",
+                           describe_transaction(transaction), title_);
+    }
+    if (verdict.bound) return verdict.bound;
     wait_for(describe_transaction(verdict.awaited), verdict.waited_ms, now_ms);
     return std::nullopt;
   }
@@ -110,19 +113,20 @@ class PostgresReader final : public TableReader {
   }
 
   TaskResult<std::optional<std::int64_t>> highest_new_id(SourceBatch& batch) {
-  const ResultColumn& column = order_->id_column();
-  HW_ASSIGN(const postgres::Rows rows,
-            connection_->query(fmt::format(ids_query, options.quote_name(column.name), column.sequence, relation_)));
-  if (rows.is_null(0, 0)) return std::nullopt;
-  const auto highest = whole_number<std::int64_t>(rows.text(0, 0));
-  if (!highest)
-    return fatal(fmt::format("Cannot read {}: {} is no 64-bit integer", title_, rows.text(0, 0).substr(0, 40)));
-  const IdRange ids{.lowest = rows.integer(0, 1),
-                    .highest = *highest,
-                    .issued = whole_number<std::int64_t>(rows.text(0, 2)),
-                    .storage = {rows.integer(0, 3), rows.integer(0, 4), column.type}};
-  const bool has_moved = ids.storage != numbering_.storage() && column.sequence != 0;
-    if (const auto followed = numbering_.follow(ids, delivered_.id); !followed) return ids_began_again(followed.error().text);
+    const ResultColumn& column = order_->id_column();
+    HW_ASSIGN(const postgres::Rows rows, connection_->query(fmt::format(ids_query, postgres::quote_name(column.name),
+                                                                        column.sequence, relation_)));
+    if (rows.is_null(0, 0)) return std::nullopt;
+    const auto highest = whole_number<std::int64_t>(rows.text(0, 0));
+    if (!highest)
+      return fatal(fmt::format("Cannot read {}: {} is no 64-bit integer", title_, rows.text(0, 0).substr(0, 40)));
+    const IdRange ids{.lowest = rows.integer(0, 1),
+                      .highest = *highest,
+                      .issued = whole_number<std::int64_t>(rows.text(0, 2)),
+                      .storage = {rows.integer(0, 3), rows.integer(0, 4), column.type}};
+    const bool has_moved = ids.storage != numbering_.storage() && column.sequence != 0;
+    if (const auto followed = numbering_.follow(ids, delivered_.id); !followed)
+      return ids_began_again(followed.error().text);
     if (!delivered_.id) return highest;
     if (has_moved) store_offset(batch);
     if (*highest > *delivered_.id) return highest;

@@ -10,8 +10,10 @@ TaskResult<RecentRows::Findings> RecentRows::compare(const KeyStream& written, c
                                                      std::optional<RowKey> delivered, std::int64_t now_ms) {
   // A pass that was abandoned may have gone beyond the offset.
   std::erase_if(keys_, [&](const RowKey& key) { return key > delivered; });
+  start_ = std::min(start_, delivered);
   std::ranges::sort(keys_);
-  if (delivered > (checkpoints_.empty() ? start_ : checkpoints_.back().delivered)) checkpoints_.push_back({now_ms, *delivered});
+  if (delivered > (checkpoints_.empty() ? start_ : checkpoints_.back().delivered))
+    checkpoints_.push_back({now_ms, *delivered});
   Findings found;
   for (auto known = keys_.begin();;) {
     HW_ASSIGN(const std::optional<RowKey> key, written({}));

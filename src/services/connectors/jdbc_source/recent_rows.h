@@ -44,7 +44,8 @@ class RecentRows {
     std::optional<RowKey> uncommitted;
   };
   // `committed` is of a snapshot that is older than `written`. Either stream may be left unfinished.
-  TaskResult<Findings> compare(const KeyStream& written, const KeyStream& committed, std::optional<RowKey> delivered, std::int64_t now_ms);
+  TaskResult<Findings> compare(const KeyStream& written, const KeyStream& committed, std::optional<RowKey> delivered,
+                               std::int64_t now_ms);
   void on_delivered(const RowKey& key);
 
  private:

@@ -50,10 +50,13 @@ std::optional<std::pair<Form, Schema>> mapping_of(const ResultColumn& column, co
       {"time", {Form::time, Type::time}},          {"timetz", {Form::time, Type::time}},
       {"timestamp", {Form::timestamp, timestamp}}, {"timestamptz", {Form::instant, timestamp}}};
   if (const auto found = types.find(column.type); found != types.end()) return found->second;
-  const std::map<std::string_view, std::pair<Form, Type>> mysql_types{
-      {"int1", {Form::integer, Type::int8}}, {"blob", {Form::bytes, Type::bytes}}, {"flag", {Form::flag, Type::boolean}},
-      {"year", {Form::year, Type::date}}, {"duration", {Form::duration, Type::time}}};
-  if (const auto found = mysql_types.find(column.type); options.address.mysql && found != mysql_types.end()) return found->second;
+  const std::map<std::string_view, std::pair<Form, Type>> mysql_types{{"int1", {Form::integer, Type::int8}},
+                                                                      {"blob", {Form::bytes, Type::bytes}},
+                                                                      {"flag", {Form::flag, Type::boolean}},
+                                                                      {"year", {Form::year, Type::date}},
+                                                                      {"duration", {Form::duration, Type::time}}};
+  if (const auto found = mysql_types.find(column.type); options.address.mysql && found != mysql_types.end())
+    return found->second;
   if (column.type == "numeric")
     return std::pair(Form::numeric, numeric_schema(column.modifier, options.numeric_mapping));
   if (column.type == "bit" && column.modifier == 1) return std::pair(Form::boolean, Type::boolean);
@@ -142,8 +145,9 @@ Result<TypedValue> RowFormat::read(std::span<const Cell> cells) {
     if (const Cell& cell = cells[field.column]) {
       auto value = options_->address.mysql ? parse_mysql(field, *cell) : parse(field, *cell);
       if (!value) {
-        return failure(fmt::format("the value of the column {} does not fit {}{}", printable(columns_[field.column].name),
-                                   field.schema.to_string(), cell->starts_with("0000") ? "; see zeroDateTimeBehavior" : ""));
+        return failure(fmt::format("the value of the column {} does not fit {}{}",
+                                   printable(columns_[field.column].name), field.schema.to_string(),
+                                   cell->starts_with("0000") ? "; see zeroDateTimeBehavior" : ""));
       }
       *item = std::move(*value);
     }
@@ -160,11 +164,14 @@ std::optional<Value> RowFormat::parse_mysql(const Field& field, std::string_view
   const Form form = field.form;
   // The query widens a FLOAT, whose own text has only six digits.
   if (field.schema.type() == Type::float32)
-    return whole_number<double>(text).transform([](double number) { return Value::float32(static_cast<float>(number)); });
-  if (form != Form::date && form != Form::timestamp && form != Form::instant && form != Form::year) return parse(field, text);
+    return whole_number<double>(text).transform(
+        [](double number) { return Value::float32(static_cast<float>(number)); });
+  if (form != Form::date && form != Form::timestamp && form != Form::instant && form != Form::year)
+    return parse(field, text);
   if (form == Form::year ? text != "0000" : is_calendar_date(text)) return parse(field, text);
   const jdbc::ZeroDates zero_dates = options_->address.mysql->zero_dates;
-  if (zero_dates == jdbc::ZeroDates::refuse || text.find_first_not_of("0-:. ") != std::string_view::npos) return std::nullopt;
+  if (zero_dates == jdbc::ZeroDates::refuse || text.find_first_not_of("0-:. ") != std::string_view::npos)
+    return std::nullopt;
   if (zero_dates == jdbc::ZeroDates::null) return Value();
   return parse(field, form == Form::year ? "0001" : "0001-01-01 00:00:00");
 }

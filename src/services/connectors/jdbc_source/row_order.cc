@@ -55,7 +55,8 @@ Result<void> RowOrder::find_time(std::span<const ResultColumn> columns, const Ta
     HW_ASSIGN(const ResultColumn* const column, column_named(columns, name));
     const bool has_zone = column->type == "timestamptz";
     if (!has_zone && column->type != "timestamp")
-      return failure(fmt::format("its column {} is of type {}, not {}", name, column->type, options_->address.mysql ? "datetime or timestamp" : "timestamp or timestamptz"));
+      return failure(fmt::format("its column {} is of type {}, not {}", name, column->type,
+                                 options_->address.mysql ? "datetime or timestamp" : "timestamp or timestamptz"));
     if (!list.empty() && has_zone != has_zone_) return failure("its timestamp columns differ in their types");
     has_zone_ = has_zone;
     is_required = is_required || column->is_required;

@@ -27,7 +27,8 @@ class RowOrder {
   // The first stored time that a row can still get after the instant `bound_us`.
   std::int64_t stored_end(std::int64_t bound_us) const;
 
-  // For PostgreSQL. The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more columns.
+  // For PostgreSQL. The rows after `from`, up to the id `bound` or before the time `bound`. Each ends with two more
+  // columns.
   std::string query(const std::string& relation, const Position& from, std::int64_t bound) const;
   // From those two. Nothing if a position cannot hold them.
   std::optional<Position> position_of(Cell time, Cell id) const;

@@ -33,7 +33,7 @@ Likeness compare(const RowSamples::Row& before, std::int64_t id, const RowSample
 RowSamples RowSamples::from_text(std::string_view text) {
   const auto parts = http::split_list(text, ';');
   const auto table_id = parts.empty() ? std::nullopt : whole_number<std::int64_t>(parts[0]);
-  if (!table_id || parts.size() > 3) return {};
+  if (!table_id || parts.size() > 5) return {};
   RowSamples samples{.table_id = *table_id};
   for (std::size_t part = 1; part < parts.size(); ++part) {
     const auto numbers = http::split_list(parts[part]);
@@ -61,7 +61,8 @@ std::string RowSamples::to_text() const {
 }
 
 bool RowSamples::differs_from(const RowSamples& now) const {
-  return std::ranges::any_of(rows, [&](const auto& row) { return compare(row.second, row.first, now) != Likeness::same; });
+  return std::ranges::any_of(rows,
+                             [&](const auto& row) { return compare(row.second, row.first, now) != Likeness::same; });
 }
 
 std::optional<std::string> RowSamples::evidence_of_refill(const RowSamples& now, std::int64_t first_id) const {
@@ -72,7 +73,8 @@ std::optional<std::string> RowSamples::evidence_of_refill(const RowSamples& now,
   const Likeness first = compare(first_row, lowest, now);
   const Likeness last = compare(last_row, highest, now);
   const bool is_any_same = first == Likeness::same || last == Likeness::same;
-  if (!is_any_same && now.rows.begin()->first < lowest) return fmt::format("its ids begin at {} again", now.rows.begin()->first);
+  if (!is_any_same && now.rows.begin()->first < lowest)
+    return fmt::format("its ids begin at {} again", now.rows.begin()->first);
   const bool are_both_new = !is_any_same && first != Likeness::missing;
   if (knows_identity) {
     if (!are_both_new && first != Likeness::replaced && last != Likeness::replaced) return std::nullopt;
@@ -80,7 +82,8 @@ std::optional<std::string> RowSamples::evidence_of_refill(const RowSamples& now,
   }
   // Updates of a table's only row, or of the few rows of a queue, are no evidence.
   if (!are_both_new || lowest > first_id || now.rows.rbegin()->first == lowest) return std::nullopt;
-  return "its first and last rows are others now (if they were only updated, the PROCESS privilege lets the source see that)";
+  return "its first and last rows are others now (if they were only updated, the PROCESS privilege lets the source see "
+         "that)";
 }
 
 }  // namespace highwater::connect::jdbc_source

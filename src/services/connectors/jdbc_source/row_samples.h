@@ -16,7 +16,7 @@ struct RowSamples {
   // Hashes of a column's name and type, and of its value.
   using Row = std::map<std::uint32_t, std::uint32_t>;
 
-  std::int64_t table_id = 0;  // InnoDB's, which TRUNCATE and a rebuild change; 0 without the PROCESS privilege
+  std::int64_t table_id = 0;         // InnoDB's, which TRUNCATE and a rebuild change; 0 without the PROCESS privilege
   std::map<std::int64_t, Row> rows;  // by id
 
   // Empty for any text that to_text() does not give.

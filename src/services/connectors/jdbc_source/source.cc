@@ -22,7 +22,10 @@ std::int64_t clock_ms() {
 
 class QuerySource final : public SourceTask {
  public:
-  QuerySource(Options options, SourceContext& context) : options_(std::move(options)), context_(context), database_((options_.address.mysql ? mysql_database : postgres_database)(options_, context)) {}
+  QuerySource(Options options, SourceContext& context)
+      : options_(std::move(options)),
+        context_(context),
+        database_((options_.address.mysql ? mysql_database : postgres_database)(options_, context)) {}
 
   TaskResult<> start() {
     if (!options_.query.empty()) {
@@ -61,8 +64,8 @@ class QuerySource final : public SourceTask {
     std::map<std::string_view, std::string_view> schemas;
     for (const TableName& table : tables) {
       if (const auto [other, is_new] = schemas.emplace(table.name, table.schema); !is_new) {
-        return fatal(fmt::format("the tables {}.{} and {} would share a topic; set {} or a table list",
-                                 other->second, table.name, table.full(), options_.pattern_key()));
+        return fatal(fmt::format("the tables {}.{} and {} would share a topic; set {} or a table list", other->second,
+                                 table.name, table.full(), options_.pattern_key()));
       }
     }
     return {};
@@ -103,10 +106,13 @@ class QuerySource final : public SourceTask {
       context_.log().info("Reading the table {}", table.full());
     }
     readers_ = std::move(readers);
-    unmatched_ = tables.empty() ? fmt::format("No table matches the table lists, {} and table.types", options_.pattern_key()) : "";
+    unmatched_ = tables.empty()
+                     ? fmt::format("No table matches the table lists, {} and table.types", options_.pattern_key())
+                     : "";
     for (const std::string& entry : options_.whitelist) {
       if (std::ranges::none_of(tables, [&](const TableName& table) { return table.is_named_by(entry); }))
-        unmatched_ = fmt::format("No table matches {} in table.whitelist; see also {} and table.types", entry, options_.pattern_key());
+        unmatched_ = fmt::format("No table matches {} in table.whitelist; see also {} and table.types", entry,
+                                 options_.pattern_key());
     }
     report_obstacle();
     return {};
@@ -122,7 +128,7 @@ class QuerySource final : public SourceTask {
   SourceContext& context_;
   std::unique_ptr<Database> database_;
   std::map<std::string, std::unique_ptr<TableReader>> readers_;  // by SCHEMA.TABLE
-  TableReader* active_ = nullptr;               // the one with a pass on the connection
+  TableReader* active_ = nullptr;                                // the one with a pass on the connection
   std::int64_t search_at_ms_ = 0;
   std::int64_t polled_ms_ = 0;
   std::string unmatched_;

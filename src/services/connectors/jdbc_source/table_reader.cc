@@ -22,9 +22,7 @@ constexpr std::size_t max_warnings = 16;
 }  // namespace
 
 TableReader::TableReader(TableName table, const Options& options, SourceContext& context)
-    : table_(std::move(table)),
-      options_(&options),
-      context_(&context) {
+    : table_(std::move(table)), options_(&options), context_(&context) {
   if (table_.name.empty()) {
     title_ = "the query";
     relation_ = fmt::format("({}\n) query", options.query);  // it may end with a comment
@@ -60,11 +58,13 @@ std::unexpected<TaskError> TableReader::cannot_read(TaskError error) const {
 
 std::unexpected<TaskError> TableReader::ids_began_again(std::string_view evidence) const {
   return cannot_read({.text = fmt::format("the offset is {}, but {}, so the table was restarted or restored; reset the "
-                    "connector's offsets, or PATCH this one to the last id that is delivered", *delivered_.id, evidence)});
+                                          "connector's offsets, or PATCH this one to the last id that is delivered",
+                                          *delivered_.id, evidence)});
 }
 
 void TableReader::warn_of_low_ids(std::string_view what) {
-  warn_once(fmt::format("The {} of {} are below the offset. If they began again, reset the connector's offsets", what, title_));
+  warn_once(fmt::format("The {} of {} are below the offset. If they began again, reset the connector's offsets", what,
+                        title_));
 }
 
 void TableReader::warn_once(const std::string& text) {

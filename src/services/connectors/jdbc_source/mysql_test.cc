@@ -1,0 +1,87 @@
+#include <doctest/doctest.h>
+
+#include "services/connectors/jdbc_source/recent_rows.h"
+#include "services/connectors/jdbc_source/row_format.h"
+#include "services/connectors/jdbc_source/row_samples.h"
+
+namespace highwater::connect::jdbc_source {
+namespace {
+
+using Ids = std::vector<std::int64_t>;
+
+KeyStream stream_of(const Ids& ids, const RecentRows& recent) {
+  return [ids, &recent, next = std::size_t{0}](const RowKey& /*least*/) mutable -> TaskResult<std::optional<RowKey>> {
+    while (next < ids.size())
+      if (const RowKey key{0, ids[next++]}; key > recent.start()) return key;
+    return std::nullopt;
+  };
+}
+
+RecentRows::Findings compare_ids(RecentRows& recent, const Ids& written, const Ids& committed, std::int64_t delivered,
+                                 std::int64_t now_ms) {
+  return *recent.compare(stream_of(written, recent), stream_of(committed, recent), RowKey{0, delivered}, now_ms);
+}
+
+TEST_CASE("reading stops before an uncommitted row, but not at one that is being deleted") {
+  RecentRows recent(RowKey{0, 1}, 1000);
+  const auto found = compare_ids(recent, {2, 4, 5}, {2, 3, 5}, 1, 0);
+  CHECK((found.has_new && found.uncommitted == RowKey{0, 4} && found.missed.empty()));
+  CHECK(compare_ids(recent, {2, 2}, {2}, 1, 0).uncommitted == RowKey{0, 2});
+}
+
+TEST_CASE("a row that appears among the recent ones is found once, however late it commits") {
+  RecentRows recent(RowKey{0, 0}, 1000);
+  for (const std::int64_t id : {1, 3}) recent.on_delivered({0, id});
+  CHECK(compare_ids(recent, {1, 3}, {1, 3}, 3, 0).missed.empty());
+  CHECK(recent.start() == RowKey{0, 1});
+  CHECK(compare_ids(recent, {1, 2, 3}, {1, 3}, 3, 5000).uncommitted == RowKey{0, 2});
+  CHECK(compare_ids(recent, {1, 2, 3}, {1, 2, 3}, 3, 9000).missed == std::vector<RowKey>{{0, 2}});
+  recent.on_delivered({0, 2});
+  CHECK(compare_ids(recent, {1, 2, 3}, {1, 2, 3}, 3, 9001).missed.empty());
+  CHECK(recent.start() == RowKey{0, 3});
+}
+
+TEST_CASE("the recent keys are limited in time and in number") {
+  RecentRows recent(std::nullopt, 1000);
+  recent.on_delivered({0, 7});
+  compare_ids(recent, {7}, {7}, 7, 0);
+  CHECK(!recent.start());
+  compare_ids(recent, {7}, {7}, 7, 1000);
+  CHECK(recent.start() == RowKey{0, 7});
+  for (std::size_t i = 0; i < RecentRows::max_keys; ++i) recent.on_delivered({1, static_cast<std::int64_t>(i)});
+  CHECK(recent.start() == RowKey{1, RecentRows::max_keys / 2});
+}
+
+TEST_CASE("a refill is told from updates, deletes and rebuilds") {
+  const auto is_refill = [](const char* before, const char* now) {
+    return RowSamples::from_text(before).evidence_of_refill(RowSamples::from_text(now), 1).has_value();
+  };
+  CHECK(RowSamples::from_text("5;1,7,10;3,7,30").to_text() == "5;1,7,10;3,7,30");
+  CHECK(RowSamples::from_text("5;1,7").rows.empty());
+  CHECK(is_refill("0;1,7,10;3,7,30", "0;1,7,11;3,7,31;4,7,41"));
+  CHECK(is_refill("0;50,7,10;60,7,30", "0;1,7,11;70,7,31"));
+  CHECK(is_refill("5;1,7,10;3,7,30", "6;1,7,10;3,7,31"));
+  CHECK(!is_refill("5;1,7,10;3,7,30", "5;1,7,11;3,7,31"));
+  CHECK(!is_refill("5;1,7,10;3,7,30", "6;1,7,10,8,0;3,7,30,8,0"));
+  CHECK(!is_refill("0;1,7,10;3,7,30", "0;1,7,10;3,7,31"));
+  CHECK(!is_refill("0;1,7,10;3,7,30", "0;2,7,20;3,7,31"));
+  CHECK(!is_refill("0;50,7,10;51,7,30", "0;50,7,11;51,7,31"));
+}
+
+TEST_CASE("MySQL's dates outside the calendar follow zeroDateTimeBehavior or are refused") {
+  const auto read = [](const char* type, const char* text, jdbc::ZeroDates zero_dates = jdbc::ZeroDates::refuse) {
+    const Options options{.address = {.mysql = jdbc::MysqlAddress{.zero_dates = zero_dates}}};
+    return RowFormat("t", {{.name = "c", .type = type, .is_required = true}}, options).read(std::vector<Cell>{text});
+  };
+  CHECK(!read("date", "0000-00-00"));
+  CHECK(read("timestamp", "0000-00-00 00:00:00.000", jdbc::ZeroDates::null)->schema.fields()[0].schema.is_optional());
+  CHECK(read("date", "0000-00-00", jdbc::ZeroDates::round)->value[0] == Value::date(-719'162));
+  CHECK(!read("date", "2021-00-00", jdbc::ZeroDates::null));
+  CHECK(!read("date", "2021-02-31"));
+  CHECK(!read("duration", "-00:00:01"));
+  CHECK(!read("int8", "18446744073709551615"));
+  CHECK(read("year", "1971")->value[0] == Value::date(365));
+}
+
+}  // namespace
+}  // namespace highwater::connect::jdbc_source
