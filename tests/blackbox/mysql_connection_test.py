@@ -1,0 +1,71 @@
+"""Gives the unit tests of src/services/connectors/mysql their servers: a real one with TLS, and two that only greet."""
+
+import contextlib
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import threading
+import unittest
+
+from harness import BINARY, PATIENCE
+
+from certificates import Authority
+from mysql import FLAVOR, MARIADB, PASSWORD, MySql
+from postgres import unprivileged_folder
+
+BUILD = os.environ.get("HIGHWATER_BUILD") or os.path.dirname(os.path.dirname(BINARY))
+TLS_CAPABILITY = 0x800
+
+
+class Greeter:
+    """Sends a server's greeting, and then only listens."""
+
+    def __init__(self, capabilities):
+        self.listener, self.received = socket.create_server(("127.0.0.1", 0)), b""
+        self.port = self.listener.getsockname()[1]
+        self.greeting = (b"\x0a8.4.0\0\1\0\0\0saltsalt\0" + struct.pack("<HBHHB10x", 0xA201 | capabilities, 45, 2, 0x8, 21)
+                         + b"saltsaltsalt\0mysql_native_password\0")
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def serve(self):
+        with contextlib.suppress(OSError):
+            while True:
+                with self.listener.accept()[0] as client:
+                    client.sendall(struct.pack("<I", len(self.greeting)) + self.greeting)
+                    while data := client.recv(4096):
+                        self.received += data
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.thread.join()
+        self.listener.close()
+
+
+@unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
+class Connection(unittest.TestCase):
+    def test_the_cases_that_need_servers_pass(self):
+        folder = unprivileged_folder()
+        self.addCleanup(shutil.rmtree, folder)
+        authority, other = Authority(f"{folder}/ca"), Authority(f"{folder}/other")
+        identity = authority.issue("/CN=database", names="DNS:localhost")
+        os.chmod(identity, 0o644)
+        database = self.enterContext(MySql(gtids=True, options=[f"--ssl-ca={authority.certificate}", f"--ssl-cert={identity}", f"--ssl-key={identity}"]))
+        database.sql(f"CREATE USER certified IDENTIFIED BY '{PASSWORD}' REQUIRE X509; GRANT SELECT ON shop.* TO certified")
+        plain, stalling = Greeter(0), Greeter(TLS_CAPABILITY)
+        variables = {"FLAVOR": FLAVOR, "PORT": database.port, "PID": database.server.process.pid, "PLAIN_PORT": plain.port, "STALLING_PORT": stalling.port,
+                     "CA": authority.certificate, "OTHER_CA": other.certificate, "IDENTITY": authority.issue("/CN=client")}
+        done = subprocess.run([f"{BUILD}/bin/services_connectors_mysql_test", "--test-suite=server"], capture_output=True, text=True, timeout=PATIENCE,
+                              env=os.environ | {f"HIGHWATER_MYSQL_{name}": str(value) for name, value in variables.items()})
+        plain.close()
+        stalling.close()
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"test cases: +[1-9]")
+        self.assertEqual(plain.received, b"")
+        self.assertNotIn(b"owner", stalling.received)
+
+
+if __name__ == "__main__":
+    unittest.main()
