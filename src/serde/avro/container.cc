@@ -58,15 +58,24 @@ Result<ContainerWriter> ContainerWriter::create(const Schema& schema, FileCodec 
   if (!parsed) return std::unexpected(parsed.error());
   auto encoder = (*parsed)->encoder(schema, {});
   if (!encoder) return std::unexpected(encoder.error());
-  ContainerWriter writer;
+  ContainerWriter writer = create_raw((*parsed)->canonical(), codec, {});
   writer.encoder_ = std::move(*encoder);
+  return writer;
+}
+
+ContainerWriter ContainerWriter::create_raw(std::string_view schema_json, FileCodec codec, const Parameters& metadata) {
+  ContainerWriter writer;
   writer.codec_ = codec;
   std::string& header = writer.header_ = "Obj\1";
-  write_count(header, 2);
+  write_count(header, 2 + metadata.size());
   write_bytes(header, "avro.schema");
-  write_bytes(header, (*parsed)->canonical());
+  write_bytes(header, schema_json);
   write_bytes(header, "avro.codec");
   write_bytes(header, codec_names[std::to_underlying(codec)]);
+  for (const auto& [key, value] : metadata) {
+    write_bytes(header, key);
+    write_bytes(header, value);
+  }
   write_count(header, 0);
   const XXH128_hash_t marker = XXH3_128bits(header.data(), header.size());
   writer.sync_marker_.assign(reinterpret_cast<const char*>(&marker), sizeof marker);
@@ -80,10 +89,15 @@ Result<void> ContainerWriter::append(const Value& value, std::string& out) {
     block_.resize(size);
     return done;
   }
+  append_encoded({}, out);
+  return {};
+}
+
+void ContainerWriter::append_encoded(std::string_view record, std::string& out) {
+  block_ += record;
   ++block_records_;
   out += std::exchange(header_, {});
   if (block_.size() >= block_bytes) flush(out);
-  return {};
 }
 
 void ContainerWriter::flush(std::string& out) {
