@@ -1,0 +1,27 @@
+// Apache Iceberg's sink connector, for a REST catalog.
+#include <utility>
+
+#include "foundation/base/try.h"
+#include "services/connectors/iceberg/options.h"
+#include "services/connectors/iceberg/rest_catalog.h"
+#include "services/connectors/iceberg/sink.h"
+
+namespace highwater::connect {
+namespace {
+
+TaskResult<std::unique_ptr<SinkTask>> start_iceberg(const Config& config, SinkContext& context) {
+  HW_ASSIGN(auto catalog, iceberg::open_rest_catalog(config, context));
+  return iceberg::make_sink(config, context, std::move(catalog));
+}
+
+}  // namespace
+
+void add_iceberg_connectors(std::vector<ConnectorClass>& classes) {
+  classes.push_back({.name = "org.apache.iceberg.connect.IcebergSinkConnector",
+                     .task_class = "org.apache.iceberg.connect.IcebergSinkTask",
+                     .keys = iceberg::sink_keys(),
+                     .validate = iceberg::validate_sink,
+                     .start_sink = start_iceberg});
+}
+
+}  // namespace highwater::connect

@@ -1,0 +1,1 @@
+highwater_connector(iceberg DEPS object_store foundation/regex services/connectors/web services/connectors/iceberg_table)

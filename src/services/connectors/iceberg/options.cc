@@ -1,0 +1,245 @@
+#include "services/connectors/iceberg/options.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/utf8.h"
+#include "foundation/base/whole_number.h"
+#include "services/connectors/iceberg/file_layout.h"
+#include "services/connectors/web/target.h"
+
+namespace highwater::connect::iceberg {
+namespace {
+
+constexpr std::string_view table_prefix = "iceberg.table.";
+constexpr std::string_view write_prefix = "iceberg.tables.write-props.";
+constexpr std::string_view create_prefix = "iceberg.tables.auto-create-props.";
+constexpr const char* route_key = "iceberg.tables.route-field";
+constexpr const char* dynamic_key = "iceberg.tables.dynamic-enabled";
+constexpr std::string_view only_rest = "Only a REST catalog is supported";
+
+void add_table_keys(std::vector<ConfigKey>& keys) {
+  using enum KeyType;
+  keys.insert(
+      keys.end(),
+      {{"iceberg.tables", list, unset, "The tables, each as NAMESPACE.TABLE."},
+       {dynamic_key, boolean, "false", "The route field names the table, instead of iceberg.tables."},
+       {route_key, string, unset, "The field of the value that selects the tables."},
+       {"iceberg.tables.default-commit-branch", string, unset, "The branch to append to; by default main."},
+       {"iceberg.tables.default-id-columns", list, unset, "Columns that each table must have."},
+       {"iceberg.tables.default-partition-by", string, unset, "For new tables, such as day(time), bucket(id, 16)."},
+       {"iceberg.tables.auto-create-enabled", boolean, "false", "Create missing tables and namespaces."},
+       {"iceberg.tables.evolve-schema-enabled", boolean, "false", "Add and widen columns as the records need."},
+       {"iceberg.tables.schema-force-optional", boolean, "false", "Make all new columns optional."},
+       {"iceberg.tables.schema-case-insensitive", boolean, "false", "Match fields and columns in any letter case."},
+       {create_prefix, string, unset, "Properties of new tables."},
+       {write_prefix, string, unset, "Override the tables' properties for writing."},
+       {table_prefix, string, unset, "NAME.route-regex, NAME.partition-by, NAME.commit-branch and NAME.id-columns."},
+       {"iceberg.control.commit.interval-ms", int32, "300000", "How long a record waits for its commit."},
+       {"highwater.iceberg.buffer.bytes", int32, "67108864", "Memory for the open files of a task.", "", 1 << 20,
+        1 << 30},
+       {"highwater.iceberg.unknown.fields", string, "fail", "For a field without a column.", "fail,ignore"},
+       {"highwater.iceberg.unrouted.records", string, "fail", "For a record without a table.", "fail,ignore"},
+       refused_key("iceberg.tables.upsert-mode-enabled", "Rows are only appended.", "false"),
+       refused_key("iceberg.tables.cdc-field", "Rows are only appended.")});
+  add_unused_keys(
+      keys,
+      {"iceberg.control.topic", "iceberg.control.group-id-prefix", "iceberg.control.commit.timeout-ms",
+       "iceberg.control.commit.threads", "iceberg.control.commit.max-consecutive-failures", "iceberg.connect.group-id",
+       "iceberg.coordinator.", "iceberg.kafka.", "iceberg.coordinator-executor-keep-alive-timeout-ms"},
+      "Each task commits for itself, without a coordinator or a control topic.");
+  add_refused_keys(keys, {"iceberg.hadoop.", "iceberg.hadoop-conf-dir"}, "Use the keys below iceberg.catalog.s3.");
+}
+
+void add_catalog_keys(std::vector<ConfigKey>& keys) {
+  using enum KeyType;
+  keys.insert(
+      keys.end(),
+      {{"iceberg.catalog.type", string, unset, "Must be rest."},
+       refused_key("iceberg.catalog.catalog-impl", "Use a REST catalog.", "org.apache.iceberg.rest.RESTCatalog"),
+       {"iceberg.catalog.uri", string, unset, "The catalog's URL, without /v1."},
+       {"iceberg.catalog.warehouse", string, unset, "The warehouse that the catalog is asked for."},
+       {"iceberg.catalog.prefix", string, unset, "Follows /v1 in requests, unless the catalog names one."},
+       {"iceberg.catalog.token", password, unset, "A bearer token."},
+       {"iceberg.catalog.credential", password, unset, "CLIENT_ID:CLIENT_SECRET for OAuth 2."},
+       {"iceberg.catalog.oauth2-server-uri", string, unset, "The token endpoint; by default the catalog's."},
+       {"iceberg.catalog.scope", string, unset, "The scope of tokens; by default catalog."},
+       {"iceberg.catalog.audience", string, unset, "The audience of tokens."},
+       {"iceberg.catalog.resource", string, unset, "The resource of tokens."},
+       {"iceberg.catalog.rest.auth.type", string, unset, "By default the keys decide.", "none,basic,oauth2"},
+       {"iceberg.catalog.rest.auth.basic.username", string, unset, "For rest.auth.type=basic."},
+       {"iceberg.catalog.rest.auth.basic.password", password, unset, "For rest.auth.type=basic."},
+       {"iceberg.catalog.header.", password, unset, "Headers of the requests to the catalog."},
+       {"iceberg.catalog.rest.client.socket-timeout-ms", int32, "60000", "The limit of a request.", "", 1},
+       HW_CONNECTOR_TLS_KEYS("highwater.iceberg."),
+       refused_key("iceberg.catalog.rest.sigv4-enabled", "Use a token or OAuth 2.", "false"),
+       refused_key("iceberg.catalog.rest.client.tls.", "Use the keys below highwater.iceberg.ssl."),
+       refused_key("iceberg.catalog.rest.client.proxy.", "The worker must reach the catalog directly."),
+       {"iceberg.catalog", unused, unset, "A connector has one catalog, which needs no name."}});
+}
+
+void add_storage_keys(std::vector<ConfigKey>& keys) {
+  using enum KeyType;
+  keys.insert(
+      keys.end(),
+      {refused_key("iceberg.catalog.io-impl", "Files are on S3 or on a local file system.",
+                   "org.apache.iceberg.aws.s3.S3FileIO,org.apache.iceberg.io.ResolvingFileIO,"
+                   "org.apache.iceberg.hadoop.HadoopFileIO"),
+       {"iceberg.catalog.client.region", string, unset, "The region of S3; by default AWS_REGION or us-east-1."},
+       {"iceberg.catalog.s3.endpoint", string, unset, "The endpoint of a store other than Amazon's."},
+       {"iceberg.catalog.s3.path-style-access", boolean, unset, "Put the bucket in the path instead of the host name."},
+       {"iceberg.catalog.s3.access-key-id", string, unset,
+        "By default the catalog's or the worker's credentials apply."},
+       {"iceberg.catalog.s3.secret-access-key", password, unset, "The secret of s3.access-key-id."},
+       {"iceberg.catalog.s3.session-token", password, unset, "For temporary credentials."},
+       {"iceberg.catalog.s3.sse.type", string, unset, "Server-side encryption.", "none,s3,kms,dsse-kms,custom"},
+       {"iceberg.catalog.s3.sse.key", password, unset, "The id of the KMS key, or your own key in Base64."},
+       {"iceberg.catalog.s3.acl", string, unset, "The ACL of new objects, such as bucket-owner-full-control."},
+       {"iceberg.catalog.s3.write.storage-class", string, unset, "The storage class of new objects."},
+       {"iceberg.catalog.client.assume-role.arn", string, unset, "A role to assume for S3."},
+       {"iceberg.catalog.client.assume-role.external-id", string, unset, "The external id that the role requires."},
+       {"iceberg.catalog.client.assume-role.session-name", string, unset, "The name of the role's session."},
+       older_key("iceberg.catalog.client.assume-role.region", "iceberg.catalog.client.region"),
+       refused_key("iceberg.catalog.client.factory", "Java classes cannot be loaded.",
+                   "org.apache.iceberg.aws.AssumeRoleAwsClientFactory"),
+       refused_key("iceberg.catalog.client.credentials-provider", "Leave it out to use the worker's AWS credentials.",
+                   "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider"),
+       refused_key("iceberg.catalog.s3.remote-signing-enabled", "Use vended credentials.", "false"),
+       refused_key("iceberg.catalog.s3.access-grants.enabled", "Use vended credentials.", "false"),
+       refused_key("iceberg.catalog.s3.write.tags.", "Use bucket rules that select by the table's prefix."),
+       refused_key("iceberg.catalog.encryption.", "Use iceberg.catalog.s3.sse.type.")});
+}
+
+void validate_catalog(Config& config) {
+  const std::string& type = config.text("iceberg.catalog.type");
+  if (!http::equals_ignoring_case(type, "rest") && !(type.empty() && config.has("iceberg.catalog.catalog-impl")))
+    return config.reject("iceberg.catalog.type", fmt::format("{}: set it to rest", only_rest));
+  web::validate_url(config, "iceberg.catalog.uri", config.text("iceberg.catalog.uri"));
+  for (const char* key : {"iceberg.catalog.oauth2-server-uri", "iceberg.catalog.s3.endpoint"})
+    if (config.has(key)) web::validate_url(config, key, config.text(key));
+  if (config.has("iceberg.catalog.s3.access-key-id") != config.has("iceberg.catalog.s3.secret-access-key"))
+    config.reject("iceberg.catalog.s3.secret-access-key",
+                  "set both it and iceberg.catalog.s3.access-key-id, or neither");
+  const std::string& login = config.text("iceberg.catalog.rest.auth.type");
+  if ((login == "basic") != config.has("iceberg.catalog.rest.auth.basic.username"))
+    config.reject("iceberg.catalog.rest.auth.basic.username",
+                  "it and iceberg.catalog.rest.auth.type=basic need each other");
+  for (const char* key : {"iceberg.catalog.token", "iceberg.catalog.credential"})
+    if (config.has(key) && !login.empty() && login != "oauth2") config.reject(key, "needs rest.auth.type=oauth2");
+  for (const auto& [name, value] : settings_below(config, "iceberg.catalog.header."))
+    if (!http::is_valid_header({name, value})) config.reject("iceberg.catalog.header." + name, "is no valid header");
+}
+
+void validate_table_key(Config& config, const std::string& key, std::string_view setting) {
+  const std::string& value = config.text(key);
+  if (setting == "partition-by") {
+    if (const auto terms = parse_partition_terms(value); !terms) config.reject(key, terms.error().text);
+    if (!config.flag("iceberg.tables.auto-create-enabled"))
+      config.warn(key, "has no effect without iceberg.tables.auto-create-enabled");
+  } else if (setting == "route-regex") {
+    if (const auto regex = Regex::compile(value); !regex) config.reject(key, regex.error().text);
+    if (!config.has(route_key) || config.flag(dynamic_key))
+      config.reject(key, "needs iceberg.tables and iceberg.tables.route-field");
+  } else if (setting == "id-columns") {
+    config.warn(key, "only checks that the columns exist: rows are appended, never updated");
+  } else if (setting != "commit-branch") {
+    config.reject(key, "a table has the keys route-regex, partition-by, commit-branch and id-columns");
+  }
+}
+
+void validate_tables(Config& config) {
+  const std::vector<std::string> tables = config.list("iceberg.tables");
+  if (tables.empty() != config.flag(dynamic_key))
+    config.reject("iceberg.tables", "set either it or iceberg.tables.dynamic-enabled=true");
+  if (tables.size() > max_tables) config.reject("iceberg.tables", fmt::format("at most {} are allowed", max_tables));
+  if (config.flag(dynamic_key) && !config.has(route_key)) config.reject(route_key, "dynamic routing needs it");
+  for (const std::string& name : tables) {
+    if (const auto valid = check_table_name(name); !valid) config.reject("iceberg.tables", valid.error().text);
+    const std::string regex_key = fmt::format("{}{}.route-regex", table_prefix, name);
+    if (config.has(route_key) && !config.has(regex_key))
+      config.warn(route_key, fmt::format("routes no record to {}, because {} is missing", name, regex_key));
+  }
+  for (const std::string setting : {"partition-by", "id-columns"})
+    if (const std::string key = "iceberg.tables.default-" + setting; config.has(key))
+      validate_table_key(config, key, setting);
+  for (const auto& [tail, value] : settings_below(config, table_prefix)) {
+    const std::string key = std::string(table_prefix) + tail;
+    const std::size_t dot = tail.rfind('.');
+    validate_table_key(config, key, tail.substr(dot + 1));
+    if (!tables.empty() && std::ranges::count(tables, tail.substr(0, dot)) == 0)
+      config.warn(key, "has no effect, because iceberg.tables does not list the table");
+  }
+}
+
+void validate_properties(Config& config) {
+  for (const std::string_view prefix : {write_prefix, create_prefix}) {
+    for (const auto& [name, value] : settings_below(config, prefix)) {
+      const std::string key = std::string(prefix) + name;
+      if (const auto valid = FileLayout::check_property(name, value); !valid) config.reject(key, valid.error().text);
+      if (prefix == write_prefix && !FileLayout::uses_property(name)) config.warn(key, "has no effect");
+      if (name == "format-version" && value != "2") config.reject(key, "only format version 2 is supported");
+      if (name.starts_with("encryption.")) config.reject(key, "encrypted tables are not supported");
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<ConfigKey> sink_keys() {
+  std::vector<ConfigKey> keys;
+  add_table_keys(keys);
+  add_catalog_keys(keys);
+  add_storage_keys(keys);
+  return keys;
+}
+
+void validate_sink(Config& config) {
+  validate_catalog(config);
+  validate_tables(config);
+  validate_properties(config);
+}
+
+Result<void> check_table_name(std::string_view name) {
+  constexpr std::size_t max_bytes = 255;
+  // Catalogs make a path of the name.
+  if (name.size() <= max_bytes && name.contains('.') && !name.starts_with('.') && !name.ends_with('.') &&
+      !name.contains("..") && !name.contains('/') && printable(name) == name)
+    return {};
+  return failure(fmt::format("'{}' is no table name: expected NAMESPACE.TABLE in at most {} bytes, without slashes",
+                             printable(name.substr(0, max_bytes)), max_bytes));
+}
+
+Properties settings_below(const Config& config, std::string_view prefix) {
+  Properties settings;
+  const Properties& all = config.values();
+  for (auto entry = all.lower_bound(prefix); entry != all.end() && entry->first.starts_with(prefix); ++entry)
+    settings[entry->first.substr(prefix.size())] = entry->second;
+  return settings;
+}
+
+TableOptions TableOptions::of(const Config& config, const std::string& name) {
+  const auto key = [&](std::string_view setting) {
+    const std::string own = fmt::format("{}{}.{}", table_prefix, name, setting);
+    return config.has(own) ? own : fmt::format("iceberg.tables.default-{}", setting);
+  };
+  const std::string branch(trim(config.text(key("commit-branch"))));
+  TableOptions options{
+      .name = name,
+      .branch = branch.empty() ? "main" : branch,
+      .partition_by = parse_partition_terms(config.text(key("partition-by"))).value_or(std::vector<PartitionTerm>()),
+      .id_columns = config.list(key("id-columns")),
+      .creates = config.flag("iceberg.tables.auto-create-enabled"),
+      .evolves = config.flag("iceberg.tables.evolve-schema-enabled"),
+      .rows = {.ignores_case = config.flag("iceberg.tables.schema-case-insensitive"),
+               .ignores_unknown_fields = config.text("highwater.iceberg.unknown.fields") == "ignore",
+               .forces_optional = config.flag("iceberg.tables.schema-force-optional")},
+      .create_properties = settings_below(config, create_prefix),
+      .write_properties = settings_below(config, write_prefix),
+      .buffer_bytes = static_cast<std::size_t>(config.integer("highwater.iceberg.buffer.bytes"))};
+  if (config.has(key("route-regex")))
+    if (auto regex = Regex::compile(config.text(key("route-regex")))) options.route = std::move(*regex);
+  return options;
+}
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,217 @@
+#include "services/connectors/iceberg/rest_catalog.h"
+
+#include <fmt/core.h>
+
+#include <chrono>
+#include <map>
+#include <type_traits>
+#include <utility>
+
+#include "foundation/base/try.h"
+#include "http/url.h"
+#include "services/connectors/iceberg/options.h"
+#include "services/connectors/iceberg/rest_session.h"
+#include "services/connectors/iceberg/storage.h"
+#include "services/connectors/iceberg_table/metadata.h"
+
+namespace highwater::connect::iceberg {
+namespace {
+
+constexpr std::string_view tls_prefix = "highwater.iceberg.";
+constexpr std::string_view expiry_key = "s3.session-token-expires-at-ms";
+
+std::int64_t wall_clock_ms() {
+  return std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+// Replaces storage settings. Keys come with their own token, and need no role.
+void overlay(Properties& settings, const Properties& more) {
+  if (more.contains("s3.access-key-id"))
+    for (const char* key : {"s3.session-token", expiry_key.data(), "client.assume-role.arn"}) settings.erase(key);
+  for (const auto& [key, value] : more)
+    if (key.starts_with("s3.") || key.starts_with("client.")) settings[key] = value;
+}
+
+class RestTable final : public CatalogTable {
+ public:
+  RestTable(RestSession& session, Storage& storage, const std::string& name)
+      : session_(session), storage_(storage), full_name_(name) {
+    for (const std::string_view level : http::split_list(name, '.')) levels_.emplace_back(level);
+    name_ = std::move(levels_.back());
+    levels_.pop_back();
+  }
+
+  TaskResult<std::optional<Json>> load(Snapshots snapshots) override {
+    HW_TRY(session_.connect());
+    HW_ASSIGN(
+        const http::Response response,
+        session_.send({.path = table_path() + (snapshots == Snapshots::all ? "?snapshots=all" : "?snapshots=refs")}));
+    if (is_missing(response)) return std::nullopt;
+    if (!response.ok()) return refused("Loading", response);
+    auto body = Json::parse(response.body);
+    if (!body || !(*body)["metadata"].is_object()) {
+      return fatal(fmt::format("The catalog's response for the table {} is unusable: {}", full_name_,
+                               body ? "it has no metadata" : body.error().text));
+    }
+    if (!std::exchange(is_visible_, true)) {
+      const auto visible = storage_.check_visible((*body)["metadata-location"].text());
+      if (!visible) return fatal(fmt::format("Cannot write the table {}: {}", full_name_, visible.error().text));
+    }
+    take_access(*body);
+    return std::move(*body->find("metadata"));
+  }
+
+  TaskResult<> create(Json request) override {
+    request.set("name", name_);
+    const RestSession::Request creation{
+        .path = namespace_path() + "/tables", .body = &request, .needs_response = false};
+    Json levels;
+    for (const std::string& level : levels_) {
+      levels.push(level);
+      const Json body = Json::object({{"namespace", levels}, {"properties", Json::object()}});
+      // The namespace may exist, and the user may lack the right to create it. The next request tells.
+      HW_TRY(session_.send({.path = "namespaces", .body = &body}));
+    }
+    HW_ASSIGN(const http::Response response, session_.send(creation));
+    return response.ok() || response.status == 409 ? TaskResult<>() : refused("Creating", response);
+  }
+
+  TaskResult<CommitOutcome> commit(Json requirements, Json updates) override {
+    Json body = Json::object();
+    Json levels;
+    for (const std::string& level : levels_) levels.push(level);
+    body.add("identifier", Json::object({{"namespace", levels}, {"name", name_}}));
+    body.add("requirements", std::move(requirements));
+    body.add("updates", std::move(updates));
+    HW_ASSIGN(const http::Response response,
+              session_.send({.path = table_path(), .body = &body, .token = token_, .needs_response = false}));
+    using enum CommitOutcome::Kind;
+    if (response.ok()) return CommitOutcome{committed};
+    if (response.status == 409 || is_missing(response)) return CommitOutcome{conflict};
+    if (response.status == 400) return CommitOutcome{invalid, describe_refusal(response)};
+    return refused("Committing to", response);
+  }
+
+  TaskResult<std::string> read_file(const std::string& location) override {
+    return access("read", location, [&](const Properties& settings) { return storage_.read(location, settings); });
+  }
+
+  TaskResult<> write_file(const std::string& location, std::string_view content) override {
+    return access("write", location,
+                  [&](const Properties& settings) { return storage_.write(location, content, settings); });
+  }
+
+  void remove_file(const std::string& location) override { storage_.remove(location, settings_for(location)); }
+
+ private:
+  // A proxy's 404 says nothing about the table.
+  static bool is_missing(const http::Response& response) {
+    return response.status == 404 && Json::parse(response.body).value_or(Json())["error"].is_object();
+  }
+
+  std::unexpected<TaskError> refused(std::string_view action, const http::Response& response) const {
+    return fatal(fmt::format("{} the table {} failed. {}", action, full_name_, describe_refusal(response)));
+  }
+
+  std::string namespace_path() const {
+    const std::string_view given = trimmed_value(session_.settings(), "namespace-separator");
+    const std::string separator = http::escape(http::unescape(given.empty() ? "%1F" : given).value_or("\x1f"));
+    std::string path = "namespaces/";
+    for (const std::string& level : levels_) path += (&level == levels_.data() ? "" : separator) + http::escape(level);
+    return path;
+  }
+
+  std::string table_path() const { return namespace_path() + "/tables/" + http::escape(name_); }
+
+  void take_access(const Json& body) {
+    const Properties config = to_properties(body["config"]);
+    token_ = trimmed_value(config, "token");
+    Properties common;
+    overlay(common, session_.settings());
+    overlay(common, config);
+    settings_ = {{"", common}};
+    for (const Json& credential : body["storage-credentials"].items())
+      overlay(settings_.try_emplace(credential["prefix"].text(), common).first->second,
+              to_properties(credential["config"]));
+    is_vended_ = config.contains("s3.access-key-id") || body["storage-credentials"].size() > 0;
+    const std::int64_t now_ms = wall_clock_ms();
+    renew_at_ms_ = INT64_MAX;
+    for (const auto& [prefix, settings] : settings_) {
+      // Without a pause, a clock that is ahead would load the table for each file.
+      constexpr std::int64_t min_pause_ms = 1000;
+      const std::int64_t left_ms = positive_property(settings, expiry_key, INT64_MAX) - now_ms;
+      renew_at_ms_ = std::min(renew_at_ms_, now_ms + std::max(min_pause_ms, left_ms / 2));
+    }
+  }
+
+  // Those of the longest prefix, which sorts last.
+  const Properties& settings_for(const std::string& location) const {
+    const Properties* found = nullptr;
+    for (const auto& [prefix, settings] : settings_)
+      if (location.starts_with(prefix)) found = &settings;
+    return *found;
+  }
+
+  template <class Operation>
+  TaskResult<typename std::invoke_result_t<Operation, Properties>::value_type> access(std::string_view action,
+                                                                                      const std::string& location,
+                                                                                      const Operation& operation) {
+    for (bool renews = wall_clock_ms() >= renew_at_ms_;; renews = true) {
+      if (renews) {
+        HW_ASSIGN(const std::optional<Json> metadata, load(Snapshots::heads));
+        if (!metadata) return retriable(fmt::format("The table {} was dropped or renamed", full_name_));
+      }
+      auto outcome = operation(settings_for(location));
+      if (outcome) {
+        if constexpr (std::is_void_v<typename decltype(outcome)::value_type>) {
+          return {};
+        } else {
+          return std::move(*outcome);
+        }
+      }
+      const object_store::Error& error = outcome.error();
+      // Vended credentials may have expired or been revoked.
+      if (is_vended_ && !renews && error.kind != object_store::Error::Kind::unreachable) continue;
+      const std::string text = fmt::format("Cannot {} {}: {}", action, location, error.text);
+      return error.is_retriable() ? repeatable(text, Milliseconds(error.retry_after.ms())) : fatal(text);
+    }
+  }
+
+  RestSession& session_;
+  Storage& storage_;
+  std::string full_name_;
+  std::vector<std::string> levels_;  // of the namespace
+  std::string name_;
+  bool is_visible_ = false;
+  // From the last load():
+  std::string token_;
+  std::map<std::string, Properties> settings_{{"", {}}};  // of the storage, by the prefix of locations
+  bool is_vended_ = false;
+  std::int64_t renew_at_ms_ = INT64_MAX;
+};
+
+class RestCatalog final : public Catalog {
+ public:
+  RestCatalog(RestSession session, Storage storage) : session_(std::move(session)), storage_(std::move(storage)) {}
+
+  std::unique_ptr<CatalogTable> table(const std::string& name) override {
+    return std::make_unique<RestTable>(session_, storage_, name);
+  }
+
+ private:
+  RestSession session_;
+  Storage storage_;
+};
+
+}  // namespace
+
+TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, SinkContext& context) {
+  const auto timeout = Duration::from_ms(config.integer("iceberg.catalog.rest.client.socket-timeout-ms"));
+  HW_ASSIGN(web::Target target, web::Target::create(config, tls_prefix, {.timeout = timeout}, context));
+  auto tls = http::load_client_tls(config.values(), tls_prefix);
+  if (!tls) return fatal(tls.error().text);
+  return std::make_unique<RestCatalog>(RestSession(std::move(target), settings_below(config, catalog_prefix)),
+                                       Storage(context, std::move(*tls)));
+}
+
+}  // namespace highwater::connect::iceberg

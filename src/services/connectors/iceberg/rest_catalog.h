@@ -1,0 +1,14 @@
+// A catalog with Iceberg's REST API. The storage credentials that it vends are renewed by loading the table again.
+#pragma once
+
+#include <memory>
+
+#include "services/connect/api/connector.h"
+#include "services/connectors/iceberg/catalog.h"
+
+namespace highwater::connect::iceberg {
+
+// Sends nothing.
+TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, SinkContext& context);
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,14 @@
+// The task of the Iceberg sink. It routes records to tables, bounds their memory, and commits each table on its own.
+// The group's offsets follow those of all tables, so after a failure each table skips what it already has.
+#pragma once
+
+#include <memory>
+
+#include "services/connect/api/connector.h"
+#include "services/connectors/iceberg/catalog.h"
+
+namespace highwater::connect::iceberg {
+
+std::unique_ptr<SinkTask> make_sink(const Config& config, SinkContext& context, std::unique_ptr<Catalog> catalog);
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,105 @@
+#include "services/connectors/iceberg_table/metadata.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+#include "services/connect/api/config.h"
+
+namespace highwater::connect::iceberg {
+namespace {
+
+constexpr std::int64_t supported_format = 2;
+// These leave room for counting on.
+constexpr std::int64_t max_sequence_number = INT64_MAX / 2;
+constexpr std::int32_t max_id = INT32_MAX / 2;
+
+Result<void> check_format(const Json& json) {
+  const std::int64_t format = json["format-version"].as_int().value_or(0);
+  if (format != supported_format) {
+    return failure(fmt::format("it has format version {}, and only {} is supported{}", format, supported_format,
+                               format == 1 ? "; upgrade it by setting its property format-version to 2" : ""));
+  }
+  if (json["properties"].contains("encryption.key-id")) return failure("encrypted tables are not supported");
+  return {};
+}
+
+const Json* find_by_id(const Json& list, std::string_view key, const Json& id) {
+  for (const Json& item : list.items())
+    if (id.is_number() && item[key] == id) return &item;
+  return nullptr;
+}
+
+Result<void> parse_snapshots(const Json& json, TableMetadata& table) {
+  for (const Json& entry : json["snapshots"].items()) {
+    const auto id = entry["snapshot-id"].as_int();
+    if (!id) return failure("a snapshot has no id");
+    table.snapshots[*id] = {*id, entry["parent-snapshot-id"].as_int(), entry["sequence-number"].as_int().value_or(0),
+                            entry["manifest-list"].text(), to_properties(entry["summary"])};
+  }
+  for (const auto& [name, ref] : json["refs"].members()) table.refs[name] = ref;
+  // Older writers state "none" as -1.
+  if (const std::int64_t current = json["current-snapshot-id"].as_int().value_or(-1); current != -1)
+    table.refs.try_emplace("main", Json::object({{"snapshot-id", current}, {"type", "branch"}}));
+  for (const auto& [name, ref] : table.refs) {
+    const auto id = ref["snapshot-id"].as_int();
+    if (!id || !table.snapshots.contains(*id)) return failure("a branch or tag names a snapshot that does not exist");
+  }
+  return {};
+}
+
+}  // namespace
+
+Properties to_properties(const Json& json) {
+  Properties properties;
+  for (const auto& [key, value] : json.members()) properties[key] = value.text();
+  return properties;
+}
+
+Json to_json(const Properties& properties) {
+  Json json = Json::object();
+  for (const auto& [key, value] : properties) json.add(key, value);
+  return json;
+}
+
+std::int64_t positive_property(const Properties& properties, std::string_view key, std::int64_t otherwise) {
+  const std::int64_t number = whole_number<std::int64_t>(trimmed_value(properties, key)).value_or(0);
+  return number > 0 ? number : otherwise;
+}
+
+Result<TableMetadata> TableMetadata::parse(const Json& json) {
+  HW_TRY(check_format(json));
+  TableMetadata table{.uuid = json["table-uuid"].text(),
+                      .location = json["location"].text(),
+                      .last_sequence_number = json["last-sequence-number"].as_int().value_or(-1),
+                      .last_updated_ms = json["last-updated-ms"].as_int().value_or(0),
+                      .last_column_id = as_id(json["last-column-id"]).value_or(INT32_MAX),
+                      .properties = to_properties(json["properties"])};
+  table.location.erase(table.location.find_last_not_of('/') + 1);
+  for (const Json& schema : json["schemas"].items())
+    table.last_schema_id = std::max(table.last_schema_id, as_id(schema["schema-id"]).value_or(0));
+  const Json* schema = find_by_id(json["schemas"], "schema-id", json["current-schema-id"]);
+  const Json* spec = find_by_id(json["partition-specs"], "spec-id", json["default-spec-id"]);
+  if (table.uuid.empty() || table.location.empty() || schema == nullptr || spec == nullptr ||
+      table.last_sequence_number < 0 || table.last_sequence_number > max_sequence_number ||
+      std::max(table.last_column_id, table.last_schema_id) > max_id)
+    return failure("its metadata lacks a valid uuid, location, sequence number, column id, schema or partition spec");
+  HW_ASSIGN(table.schema, TableSchema::parse(*schema));
+  HW_ASSIGN(table.spec, PartitionSpec::parse(*spec, table.schema));
+  HW_TRY(parse_snapshots(json, table));
+  return table;
+}
+
+const Snapshot* TableMetadata::head(std::string_view branch) const {
+  const auto ref = refs.find(refs.contains(branch) ? branch : "main");
+  return ref == refs.end() ? nullptr : &snapshots.at(ref->second["snapshot-id"].as_int().value_or(0));
+}
+
+const Snapshot* TableMetadata::parent_of(const Snapshot& snapshot) const {
+  const auto parent = snapshot.parent_id ? snapshots.find(*snapshot.parent_id) : snapshots.end();
+  return parent == snapshots.end() ? nullptr : &parent->second;
+}
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,51 @@
+// What a writer needs of a table's metadata (table specification, "Table Metadata Fields").
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "foundation/base/properties.h"
+#include "services/connectors/iceberg_table/partition_spec.h"
+
+namespace highwater::connect::iceberg {
+
+struct Snapshot {
+  std::int64_t id = 0;
+  std::optional<std::int64_t> parent_id;
+  std::int64_t sequence_number = 0;
+  std::string manifest_list;
+  Properties summary;
+};
+
+struct TableMetadata {
+  std::string uuid;
+  std::string location;  // without a final slash
+  std::int64_t last_sequence_number = 0;
+  std::int64_t last_updated_ms = 0;
+  std::int32_t last_column_id = 0;
+  std::int32_t last_schema_id = 0;
+  TableSchema schema;  // the current one
+  PartitionSpec spec;  // the default one
+  Properties properties;
+  std::map<std::int64_t, Snapshot> snapshots;
+  std::map<std::string, Json, std::less<>> refs;  // each names one of `snapshots`
+
+  // Refuses a table that cannot be written correctly, such as one of another format version.
+  static Result<TableMetadata> parse(const Json& json);
+
+  // The parent of the branch's next snapshot: a new branch starts at the head of main. Null if there is none.
+  const Snapshot* head(std::string_view branch) const;
+  // Null if there is none, or it has expired.
+  const Snapshot* parent_of(const Snapshot& snapshot) const;
+};
+
+// The members of an object whose values are scalars, and back.
+Properties to_properties(const Json& json);
+Json to_json(const Properties& properties);
+// `otherwise` if the key is missing or no positive number.
+std::int64_t positive_property(const Properties& properties, std::string_view key, std::int64_t otherwise);
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,137 @@
+#include "services/connectors/iceberg_table/offsets.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
+
+namespace highwater::connect::iceberg {
+namespace {
+
+constexpr std::int64_t current_format = 1;
+
+enum class Form : std::uint8_t { summary, property };
+
+std::optional<PartitionOffsets> parse_partition(const Json& json, Form form) {
+  const auto number = [](const Json& item) { return item.as_int().value_or(-1); };
+  const PartitionOffsets offsets =
+      form == Form::summary
+          ? PartitionOffsets{.next = number(json), .highest = number(json)}
+          : PartitionOffsets{number(json.at(0)), number(json.at(1)), number(json.at(2)), number(json.at(3))};
+  return std::min({offsets.first, offsets.next, offsets.highest}) >= 0 ? std::optional(offsets) : std::nullopt;
+}
+
+Result<StoredOffsets> parse_offsets(std::string_view key, std::string_view text, Form form) {
+  const auto damaged = [&] { return failure(fmt::format("its {} is damaged, or from a later release", key)); };
+  const auto json = Json::parse(text);
+  if (!json || (*json)["version"].as_int() != current_format || !(*json)["topics"].is_array()) return damaged();
+  StoredOffsets stored;
+  for (const Json& entry : (*json)["topics"].items()) {
+    if (!entry["name"].is_string() || !entry["id"].is_string() || !entry["partitions"].is_object()) return damaged();
+    TopicOffsets& topic = stored.topics[{entry["name"].text(), entry["id"].text()}];
+    topic.sequence_number = entry["sequence-number"].as_int().value_or(0);
+    for (const auto& [name, value] : entry["partitions"].members()) {
+      const auto index = whole_number<std::int32_t>(name);
+      const auto offsets = parse_partition(value, form);
+      if (!index || !offsets) return damaged();
+      topic.partitions[*index] = *offsets;
+    }
+  }
+  return stored;
+}
+
+std::string print_offsets(const StoredOffsets& stored, Form form) {
+  Json json = Json::object({{"version", current_format}});
+  Json& topics = json.add("topics", Json::array());
+  for (const auto& [key, topic] : stored.topics) {
+    Json& entry = topics.push(Json::object({{"name", key.name}, {"id", key.id}}));
+    if (form == Form::property) entry.add("sequence-number", topic.sequence_number);
+    Json& partitions = entry.add("partitions", Json::object());
+    for (const auto& [index, at] : topic.partitions) {
+      partitions.add(std::to_string(index), form == Form::summary
+                                                ? Json(at.next)
+                                                : Json::array({at.first, at.next, at.highest, at.timestamp}));
+    }
+  }
+  return json.dump();
+}
+
+// `latest` is what was last committed, `current` what the branch has.
+StoredOffsets merged(StoredOffsets latest, const StoredOffsets& current) {
+  for (const auto& [key, topic] : current.topics)
+    for (const auto& [index, offsets] : topic.partitions) latest.topics[key].partitions.try_emplace(index, offsets);
+  for (auto& [key, topic] : latest.topics) {
+    for (auto& [index, offsets] : topic.partitions) {
+      const PartitionOffsets* found = current.find(key, index);
+      const std::int64_t next = found != nullptr ? found->next : offsets.first;
+      if (next != offsets.next) offsets = {offsets.first, next, std::max(offsets.highest, next)};
+    }
+  }
+  return latest;
+}
+
+}  // namespace
+
+std::string StoredOffsets::summary_key(std::string_view connector) {
+  return fmt::format("highwater.offsets.{}", connector);
+}
+
+std::string StoredOffsets::property_key(std::string_view connector, std::string_view branch) {
+  return fmt::format("highwater.offsets.{}.{}", branch, connector);
+}
+
+Result<StoredOffsets> StoredOffsets::read(const TableMetadata& table, std::string_view connector,
+                                          std::string_view branch) {
+  const std::string property = property_key(connector, branch), summary = summary_key(connector);
+  StoredOffsets latest;
+  if (const auto found = table.properties.find(property); found != table.properties.end()) {
+    HW_ASSIGN(latest, parse_offsets(property, found->second, Form::property));
+  }
+  std::int64_t oldest_ancestor = 0;
+  const Snapshot* snapshot = table.head(branch);
+  for (std::size_t seen = 0; snapshot != nullptr; snapshot = table.parent_of(*snapshot)) {
+    if (++seen > table.snapshots.size()) return failure("a snapshot is its own ancestor");
+    oldest_ancestor = snapshot->sequence_number;
+    const auto found = snapshot->summary.find(summary);
+    if (found == snapshot->summary.end()) continue;
+    HW_ASSIGN(const StoredOffsets current, parse_offsets(summary, found->second, Form::summary));
+    return merged(std::move(latest), current);
+  }
+  const auto has_expired = [&](const auto& topic) { return topic.second.sequence_number < oldest_ancestor; };
+  if (std::ranges::all_of(latest.topics, has_expired)) return latest;
+  return failure(fmt::format(
+      "its branch {} was rolled back or replaced, and has no snapshot of this connector left. To continue, remove the "
+      "table property {}. To write the records again, first stop the connector and reset its offsets",
+      branch, property));
+}
+
+const PartitionOffsets* StoredOffsets::find(const TopicKey& topic, std::int32_t partition) const {
+  const auto found = topics.find(topic);
+  if (found == topics.end()) return nullptr;
+  const auto offsets = found->second.partitions.find(partition);
+  return offsets == found->second.partitions.end() ? nullptr : &offsets->second;
+}
+
+void StoredOffsets::advance(const TopicKey& topic, std::int32_t partition, PartitionOffsets added,
+                            std::int64_t sequence_number) {
+  TopicOffsets& own = topics[topic];
+  own.sequence_number = sequence_number;
+  PartitionOffsets& offsets = own.partitions.try_emplace(partition, added).first->second;
+  offsets = {std::min(offsets.first, added.first), added.next, std::max(offsets.highest, added.next), added.timestamp};
+
+  std::vector<decltype(topics)::iterator> namesakes;
+  for (auto entry = topics.lower_bound({topic.name, ""}); entry != topics.end() && entry->first.name == topic.name;
+       ++entry)
+    if (entry->first != topic) namesakes.push_back(entry);
+  if (namesakes.size() >= max_topic_ids)
+    topics.erase(std::ranges::min(namesakes, {}, [](auto entry) { return entry->second.sequence_number; }));
+}
+
+std::string StoredOffsets::summary_text() const { return print_offsets(*this, Form::summary); }
+std::string StoredOffsets::property_text() const { return print_offsets(*this, Form::property); }
+
+}  // namespace highwater::connect::iceberg

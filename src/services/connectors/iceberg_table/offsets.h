@@ -1,0 +1,54 @@
+// How far a connector has written its topics to a branch of a table. Each of its snapshots has the offsets of all
+// partitions. A table property repeats the latest ones, because snapshots expire; see docs/formats/connectors.md.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "services/connectors/iceberg_table/metadata.h"
+
+namespace highwater::connect::iceberg {
+
+struct TopicKey {
+  std::string name;
+  std::string id;
+
+  auto operator<=>(const TopicKey&) const = default;
+};
+
+struct PartitionOffsets {
+  std::int64_t first = 0;       // of the first record that was ever committed
+  std::int64_t next = 0;        // follows the last record in the branch
+  std::int64_t highest = 0;     // of all values of `next`; it is greater only after a rollback
+  std::int64_t timestamp = -1;  // of the record before `next`; -1 if unknown
+};
+
+struct TopicOffsets {
+  std::int64_t sequence_number = 0;  // of the last snapshot with its records
+  std::map<std::int32_t, PartitionOffsets> partitions;
+};
+
+struct StoredOffsets {
+  // Of topics with one name. The earlier ones only serve to refuse the commits of stale tasks.
+  static constexpr std::size_t max_topic_ids = 3;
+
+  std::map<TopicKey, TopicOffsets> topics;
+
+  static std::string summary_key(std::string_view connector);
+  static std::string property_key(std::string_view connector, std::string_view branch);
+  // Unless the branch's head has the summary_key(), `table` must have all snapshots. It fails if the table was rolled
+  // back to a state whose offsets are unknown.
+  static Result<StoredOffsets> read(const TableMetadata& table, std::string_view connector, std::string_view branch);
+
+  const PartitionOffsets* find(const TopicKey& topic, std::int32_t partition) const;
+  // The snapshot with this sequence number adds the records from `added.first` to before `added.next`.
+  void advance(const TopicKey& topic, std::int32_t partition, PartitionOffsets added, std::int64_t sequence_number);
+
+  std::string summary_text() const;
+  std::string property_text() const;
+};
+
+}  // namespace highwater::connect::iceberg

@@ -1,0 +1,15 @@
+// Converts a record's value to the primitive type of a column, if nothing of it is lost.
+#pragma once
+
+#include <highwater/serde/schema.h>
+
+#include <optional>
+
+#include "services/connectors/iceberg_table/schema.h"
+
+namespace highwater::connect::iceberg {
+
+// `value` is not null, and `schema` may be none. The result is as described at Kind.
+std::optional<Value> to_primitive(const Field& column, const Value& value, const serde::Schema& schema);
+
+}  // namespace highwater::connect::iceberg
