@@ -1,5 +1,6 @@
-// Drives mysql_schema::Catalog for tests/support/mysql_ddl.py. Arguments: mysql or mariadb, the version and the server's
-// character set. Each input line is a query event as JSON; the answer is a line with all tables, or with an error.
+// Drives mysql_schema::Catalog for tests/support/mysql_ddl.py. Arguments: mysql or mariadb, the version and the
+// server's character set. Each input line is a query event as JSON; the answer is a line with all tables, or with an
+// error.
 #include <iostream>
 #include <iterator>
 #include <string>
@@ -12,10 +13,10 @@ namespace {
 using highwater::Json;
 using namespace highwater::connect::mysql_schema;
 
-constexpr const char* type_names[] = {
-    "tinyint", "smallint", "mediumint", "int",       "bigint", "decimal",  "float",   "double", "bit",    "date",
-    "time",    "datetime", "timestamp", "year",      "char",   "varchar",  "text",    "binary", "varbinary", "blob",
-    "enum",    "set",      "json",      "geometry",  "vector", "uuid",     "inet4",   "inet6"};
+constexpr const char* type_names[] = {"tinyint", "smallint", "mediumint", "int",    "bigint",    "decimal",   "float",
+                                      "double",  "bit",      "date",      "time",   "datetime",  "timestamp", "year",
+                                      "char",    "varchar",  "text",      "binary", "varbinary", "blob",      "enum",
+                                      "set",     "json",     "geometry",  "vector", "uuid",      "inet4",     "inet6"};
 static_assert(std::size(type_names) == static_cast<int>(DataType::inet6) + 1);
 
 Json describe(const Column& column) {

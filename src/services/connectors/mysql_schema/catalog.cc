@@ -34,14 +34,11 @@ std::string not_in_history(const TableId& id) { return "the schema history has n
 class Interpreter {
  public:
   Interpreter(Catalog& catalog, std::string_view statement, const Session& session)
-      : catalog_(catalog), server_(catalog.server_), session_(session), tokens_(statement, server_, session) {}
+      : catalog_(catalog), server_(catalog.server_), session_(session), tokens_(statement, server_, session_) {}
 
   Result<Effect> run() {
     effect_.database = session_.database;
-    // The event's sql_mode is already the one that the prefix sets.
-    while (tokens_.accept("SET STATEMENT")) {
-      while (!tokens_.at_end() && !tokens_.accept("FOR")) tokens_.skip();
-    }
+    while (tokens_.accept("SET STATEMENT")) skip_statement_settings();
     if (tokens_.accept("CREATE")) {
       create();
     } else if (tokens_.accept("ALTER")) {
@@ -65,6 +62,14 @@ class Interpreter {
   using Entry = Catalog::Entry;
 
   bool readable() const { return tokens_.error().empty(); }
+
+  // The event has the settings of the prefix. But the server parsed the statement under the session's sql_mode, which
+  // is then not logged, so the default is assumed.
+  void skip_statement_settings() {
+    for (; !tokens_.at_end() && !tokens_.accept("FOR"); tokens_.skip()) {
+      if (tokens_.at("SQL_MODE")) session_.sql_mode = 0;
+    }
+  }
 
   TableId read_table() {
     TableId id = tokens_.table_id();
@@ -287,8 +292,8 @@ class Interpreter {
   }
 
   void rename_table(const TableId& from, const TableId& to) {
-    // It may be a view, which has no row events. If it is a table, its first row event finds no definition.
-    if (!entry(from)) return forget(to);
+    // It may be a view or a temporary table. For another table, the first row event finds no definition.
+    if (!entry(from)) return;
     const Entry old = *entry(from);
     forget(from);
     if (!old.table) return lose(to, old.cause);
@@ -299,7 +304,7 @@ class Interpreter {
 
   Catalog& catalog_;
   const Server& server_;
-  const Session& session_;
+  Session session_;
   Tokens tokens_;
   Effect effect_;
 };

@@ -58,7 +58,7 @@ struct Effect {
     irrelevant,  // GRANT, triggers, routines, views, temporary tables, ANALYZE and so on
     // `changes`, which is empty for CREATE DATABASE or when IF [NOT] EXISTS applied. `tables` has all that it names.
     schema,
-    truncate,    // of `tables`
+    truncate,  // of `tables`
     // INSERT, UPDATE, DELETE, REPLACE, LOAD, CREATE TABLE ... SELECT or a call of a stored function, logged as a
     // statement. `tables` has those that it may write, or is empty if the text does not tell. Triggers and views can
     // write others. CREATE TABLE ... SELECT is also in `unknown`.
@@ -102,7 +102,8 @@ class Catalog {
   // statement that may change tables and whose table names cannot be read; the catalog is then unchanged.
   //
   // CREATE TABLE replaces a known table, because the server would not have logged it otherwise. When MariaDB's CREATE
-  // OR REPLACE fails after it has dropped the table, the server logs a DROP TABLE, or the statement with its error code.
+  // OR REPLACE fails after it has dropped the table, the server logs a DROP TABLE, or the statement with its error
+  // code.
   Result<Effect> apply(std::string_view statement, const Session& session);
 
   // Null if the table does not exist or is unknown. A changed table is a new object.

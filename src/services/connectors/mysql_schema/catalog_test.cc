@@ -102,6 +102,7 @@ TEST_CASE_FIXTURE(MariaDb, "the session decides how a statement is read") {
   CHECK(table.columns[3].default_value.kind == Default::Kind::now);
   CHECK(!table.columns[3].nullable);
   CHECK(table.columns[4].nullable);
+  CHECK(run("SET STATEMENT sql_mode='REAL_AS_FLOAT' FOR CREATE TABLE t (r REAL)").columns[0].type == DataType::float64);
 }
 
 TEST_CASE("a versioned comment counts on the servers that run it") {
@@ -144,6 +145,12 @@ TEST_CASE_FIXTURE(MySql, "without a primary key a unique key of required columns
   CHECK(run("CREATE UNIQUE INDEX i ON t (c)").key == Names{"c"});
 }
 
+TEST_CASE_FIXTURE(MySql, "the generated invisible primary key stays first") {
+  run("CREATE TABLE t (my_row_id bigint unsigned NOT NULL AUTO_INCREMENT /*!80023 INVISIBLE */ PRIMARY KEY, a INT)");
+  CHECK(columns_after("ALTER TABLE t ADD b INT FIRST") == Names{"my_row_id", "b", "a"});
+  CHECK(columns_after("ALTER TABLE t ADD c INT FIRST, ENGINE=MyISAM") == Names{"c", "my_row_id", "b", "a"});
+}
+
 TEST_CASE_FIXTURE(MariaDb, "the columns that MariaDB adds come last") {
   CHECK(run("CREATE TABLE t (a INT UNIQUE, b TEXT UNIQUE) WITH SYSTEM VERSIONING").max_hidden_columns == 1);
   CHECK(columns_after("ALTER TABLE t ADD c UUID") == Names{"a", "b", "c", "row_start", "row_end"});
@@ -173,7 +180,8 @@ TEST_CASE_FIXTURE(MySql, "a table that cannot be followed stays unknown until it
   CHECK(apply("CREATE TABLE v LIKE u").unknown.size() == 1);
   CHECK(catalog.why_unknown({"d", "v"}).contains("QUATERNION"));
   CHECK(run("CREATE TABLE u (a INT)").columns.size() == 1);
-  for (const std::string clause : {"DROP x", "ADD a INT", "ADD b INT AFTER x", "SHUFFLE COLUMNS", "ADD b INT 'secret'"}) {
+  for (const std::string clause :
+       {"DROP x", "ADD a INT", "ADD b INT AFTER x", "SHUFFLE COLUMNS", "ADD b INT 'secret'"}) {
     run("CREATE TABLE t (a INT)");
     CHECK(!apply("ALTER TABLE t " + clause).unknown.at(0).cause.contains("secret"));
   }

@@ -198,7 +198,7 @@ void read_type(Tokens& tokens, ColumnDefinition& definition) {
   Column& column = definition.column;
   const bool mariadb = tokens.server().mariadb;
   bool oracle = mariadb && tokens.has_mode(mode_oracle);
-  bool maxdb = (mariadb || tokens.server().version < 80000) && tokens.has_mode(mode_maxdb);
+  bool maxdb = tokens.has_mode(mode_maxdb);
   if (tokens.at("MARIADB_SCHEMA|ORACLE_SCHEMA|MAXDB_SCHEMA .")) {
     oracle = tokens.at("ORACLE_SCHEMA");
     maxdb = tokens.at("MAXDB_SCHEMA");
@@ -275,6 +275,7 @@ bool skip_attribute(Tokens& tokens) {
 bool accept_constraint(Tokens& tokens, ColumnDefinition& definition) {
   if (tokens.accept("PRIMARY KEY") || tokens.accept("KEY")) {
     definition.primary = true;
+    definition.column.nullable = false;
   } else if (tokens.accept("UNIQUE KEY") || tokens.accept("UNIQUE")) {
     definition.unique = true;
   } else if (tokens.accept("CONSTRAINT")) {
@@ -400,7 +401,9 @@ ColumnDefinition read_column(Tokens& tokens, std::string name) {
   do {
     states_nullability |= tokens.at("NULL") || tokens.at("NOT NULL");
   } while (accept_attribute(tokens, definition));
-  if (implicitly_required && !states_nullability && !column.generated) column.nullable = false;
+  if (implicitly_required && !states_nullability && !(column.generated && tokens.server().mariadb)) {
+    column.nullable = false;
+  }
   if (!has_charset(column.type)) column.charset.clear();
   return definition;
 }

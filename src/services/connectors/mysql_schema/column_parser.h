@@ -17,7 +17,7 @@ struct ColumnDefinition {
   bool on_update = false;
   bool row_start = false;
   bool row_end = false;
-  bool versioned = false;     // WITH SYSTEM VERSIONING
+  bool versioned = false;       // WITH SYSTEM VERSIONING
   bool encoded_labels = false;  // a label is a hexadecimal or binary literal, so it is in the column's character set
 };
 

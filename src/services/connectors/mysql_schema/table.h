@@ -133,7 +133,8 @@ struct Table {
   // are NOT NULL. May be empty.
   std::vector<std::string> key = {};
   std::vector<Index> indexes = {};
-  std::string charset = {};  // the default for new columns
+  std::string charset = {};       // the default for new columns
+  std::string engine = "innodb";  // in lower case
   std::string comment = {};
   // A row event may have up to this many further columns after `columns`, which no query can read: MariaDB's hashes of
   // long unique keys and MySQL's columns of functional indexes. Skip their values.

@@ -12,6 +12,8 @@
 namespace highwater::connect::mysql_schema {
 namespace {
 
+constexpr int first_with_generated_keys = 80030;
+
 template <class Items, class Projection>
 auto find_named(Items& items, std::string_view name, Projection name_of) -> decltype(&items[0]) {
   const auto found = std::ranges::find_if(items, [&](const std::string& one) { return same_name(one, name); }, name_of);
@@ -36,12 +38,16 @@ class Editor {
     if (edit_.convert_to == "default") edit_.convert_to = database_charset;
     if (edit_.charset == "default") edit_.charset = database_charset;
     table_.id = edit_.new_id.value_or(old_.id);
-    table_.charset = !edit_.charset.empty() ? edit_.charset : !edit_.convert_to.empty() ? edit_.convert_to : old_.charset;
+    table_.charset = !edit_.charset.empty()      ? edit_.charset
+                     : !edit_.convert_to.empty() ? edit_.convert_to
+                                                 : old_.charset;
+    table_.engine = edit_.engine.value_or(old_.engine);
     table_.comment = edit_.comment.value_or(old_.comment);
     table_.is_sequence = edit_.is_sequence.value_or(old_.is_sequence);
     remove_unmet_conditions();
     HW_TRY(keep_old_columns());
     HW_TRY(place_new_columns());
+    keep_generated_key_first();
     HW_TRY(finish_columns());
     HW_TRY(set_periods());
     HW_TRY(keep_old_indexes());
@@ -67,9 +73,9 @@ class Editor {
     std::vector<Definition> met;
     for (Definition& one : edit_.definitions) {
       const auto same_column = [&](const Definition& other) { return same_name(other.column.name, one.column.name); };
-      const bool unmet = one.conditional && (one.replaces.empty()
-                                                 ? old_.find(one.column.name) || std::ranges::any_of(met, same_column)
-                                                 : !old_.find(one.replaces));
+      const bool unmet =
+          one.conditional && (one.replaces.empty() ? old_.find(one.column.name) || std::ranges::any_of(met, same_column)
+                                                   : !old_.find(one.replaces));
       if (!unmet) met.push_back(std::move(one));
     }
     edit_.definitions = std::move(met);
@@ -120,6 +126,19 @@ class Editor {
     return {};
   }
 
+  // In MySQL, FIRST means after the generated invisible primary key, which the server recognizes by its definition.
+  void keep_generated_key_first() {
+    if (server_.mariadb || server_.version < first_with_generated_keys || old_.columns.empty()) return;
+    const Column& first = old_.columns[0];
+    if (table_.engine != "innodb" || old_.engine != "innodb" || !same_name(first.name, "my_row_id") ||
+        first.type != DataType::bigint || !first.is_unsigned || !first.auto_increment || !first.invisible ||
+        old_.key != std::vector{first.name} || !find_named(old_.indexes, "PRIMARY", &Index::name)) {
+      return;
+    }
+    const auto key = std::ranges::find(slots_, first.name, &Slot::old_name);
+    if (key != slots_.end()) std::rotate(slots_.begin(), key, key + 1);
+  }
+
   static Result<void> finish_labels(Column& column, const Definition& definition) {
     if (column.charset == "binary") return {};
     const bool wide = column.charset == "ucs2" || column.charset.starts_with("utf16") || column.charset == "utf32";
@@ -133,6 +152,7 @@ class Editor {
     return {};
   }
 
+  // CONVERT TO keeps the labels, as in Debezium. The servers keep their bytes instead, which garbles non-ASCII labels.
   Result<void> finish_columns() {
     for (const Slot& slot : slots_) {
       if (table_.find(slot.name)) return failure("the known definition already has a column " + printable(slot.name));
@@ -215,6 +235,14 @@ class Editor {
         std::string name = part.column.empty() ? "" : new_name(part.column);
         if (part.column.empty() || !name.empty()) parts.push_back({std::move(name), part.prefix});
       }
+      // An index ends with its last declared column, even if columns of a period remain in it.
+      const auto of_period = [&](const Index::Part& part) {
+        return part.column == table_.row_end || std::ranges::count(table_.period, part.column) > 0;
+      };
+      if (parts.size() < index.parts.size() && index.kind != Index::Kind::other && !parts.empty() &&
+          !parts[0].column.empty() && std::ranges::all_of(parts, of_period)) {
+        continue;
+      }
       index.parts = std::move(parts);
       if (!index.parts.empty()) table_.indexes.push_back(std::move(index));
     }
@@ -227,7 +255,8 @@ class Editor {
       return index.name.empty() ? index.parts[0].column : index.name;
     };
     const std::string_view name = name_of(added.index);
-    if (find_named(old_.indexes, name, &Index::name) && !find_named(edit_.dropped_indexes, name, &TableEdit::Drop::name)) {
+    if (find_named(old_.indexes, name, &Index::name) &&
+        !find_named(edit_.dropped_indexes, name, &TableEdit::Drop::name)) {
       return true;
     }
     return std::any_of(edit_.indexes.data(), &added, [&](const TableEdit::NewIndex& earlier) {
@@ -266,7 +295,8 @@ class Editor {
   void finish_index(Index& index) {
     if (index.kind == Index::Kind::primary) index.name = "PRIMARY";
     if (index.name.empty()) {
-      const std::string stem = index.parts[0].column.empty() ? "functional_index" : index.parts[0].column;
+      const std::string stem =
+          find_named(index.parts, "", &Index::Part::column) ? "functional_index" : index.parts[0].column;
       std::string name = stem;
       for (int n = 2; same_name(name, "PRIMARY") || find_named(table_.indexes, name, &Index::name); ++n) {
         name = stem + "_" + std::to_string(n);
@@ -293,13 +323,13 @@ class Editor {
       if (column.type != DataType::timestamp) continue;
       const bool first = std::exchange(first_timestamp, false);
       const Definition* definition = slots_[i].definition;
-      if (session_.explicit_defaults_for_timestamp || column.nullable || column.generated ||
+      if (!definition || session_.explicit_defaults_for_timestamp || column.nullable || column.generated ||
           column.default_value.kind != Default::Kind::none) {
         continue;
       }
-      if (first && !(definition && definition->on_update)) {
+      if (first && !definition->on_update) {
         column.default_value = {Default::Kind::now};
-      } else if (definition) {
+      } else {
         column.default_value = {Default::Kind::string, "0000-00-00 00:00:00"};
       }
     }

@@ -56,6 +56,7 @@ struct TableEdit {
   std::vector<IndexRename> renamed_indexes = {};
   std::string charset = {};
   std::string convert_to = {};
+  std::optional<std::string> engine = {};
   std::optional<std::string> comment = {};
   std::optional<bool> versioned = {};
   std::optional<std::vector<std::string>> period = {};

@@ -85,8 +85,8 @@ bool accept_table_constraint(Tokens& tokens, TableEdit& edit) {
     index.kind = Index::Kind::unique;
   } else if (tokens.accept("FOREIGN KEY")) {
     index.for_foreign_key = true;
-  } else if (!tokens.accept("FULLTEXT|SPATIAL|VECTOR INDEX|KEY") && !tokens.accept("INDEX|KEY|FULLTEXT|SPATIAL") &&
-             !(tokens.at("VECTOR (") && tokens.accept("VECTOR"))) {
+  } else if (!tokens.accept("FULLTEXT|SPATIAL|VECTOR|CLUSTERING INDEX|KEY") &&
+             !tokens.accept("INDEX|KEY|FULLTEXT|SPATIAL") && !(tokens.at("VECTOR (") && tokens.accept("VECTOR"))) {
     return false;
   }
   added.conditional |= tokens.accept("IF NOT EXISTS");
@@ -122,7 +122,8 @@ bool accept_table_option(Tokens& tokens, TableEdit& edit) {
     edit.is_sequence = tokens.next().text == "1";
   } else if (tokens.accept("ENGINE") || tokens.accept("STORAGE ENGINE")) {
     tokens.accept("=");
-    if (same_name(tokens.text(), "BLACKHOLE")) edit.unlogged_by = "ENGINE=BLACKHOLE";
+    edit.engine = lower_case(tokens.text());
+    if (edit.engine == "blackhole") edit.unlogged_by = "ENGINE=BLACKHOLE";
   } else if (tokens.accept("DATA|INDEX DIRECTORY") ||
              tokens.accept("ALGORITHM|LOCK|AUTO_INCREMENT|AUTOEXTEND_SIZE|AVG_ROW_LENGTH|CHECKSUM|TABLE_CHECKSUM|"
                            "COMPRESSION|CONNECTION|DELAY_KEY_WRITE|ENCRYPTION|ENGINE_ATTRIBUTE|INSERT_METHOD|"

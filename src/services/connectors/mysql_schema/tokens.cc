@@ -120,8 +120,8 @@ bool Tokens::read_number() {
   };
   skip_digits();
   const std::size_t whole_end = end;
-  if (end == position_ && (char_at(end) != '.' || !is_digit(char_at(end + 1)) || is_word_char(before) ||
-                           before == '`' || before == '"')) {
+  if (end == position_ &&
+      (char_at(end) != '.' || !is_digit(char_at(end + 1)) || is_word_char(before) || before == '`' || before == '"')) {
     return false;
   }
   if (char_at(end) == '.') {
@@ -252,7 +252,7 @@ void Tokens::fail(std::string cause) {
 }
 
 void Tokens::fail_expecting(std::string_view what) {
-  const std::string found = at_end()                             ? "the end"
+  const std::string found = at_end()                               ? "the end"
                             : at_name() || at(Token::Kind::symbol) ? "'" + printable(token_.text.substr(0, 64)) + "'"
                                                                    : "a literal";
   fail("expected " + std::string(what) + " at byte " + std::to_string(token_.offset) + " of the statement, but found " +
