@@ -12,10 +12,11 @@ from harness import BINARY
 from connect_api import offsets, wait_for_states
 from connector_lab import Lab, with_schema, worker_settings
 from mysql import MARIADB, MySql
-from postgres import PASSWORD, USER
+from postgres import PASSWORD, PROGRAMS, USER, Postgres
 from services import Platform
 
 CONNECT, DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium."
+PLACEHOLDER = "__debezium_unavailable_value"
 
 
 def keyed(key, **fields):
@@ -77,10 +78,10 @@ class JdbcMySql(unittest.TestCase):
         self.wait_for_rows("SELECT CONCAT(id, '.'), né, `o``dd {0}` FROM made ORDER BY id", [("A.", 2, text), ("a.", 1, None), ("a .", 1, None), ("á.", 1, None)])
         self.database.sql("DROP TABLE made")
         self.lab.produce("made", [typed("b", at=(named("int64", CONNECT + "Timestamp"), -1), n=(named("bytes", CONNECT + "Decimal", scale="2"), encoded(b"\x96")),
-                                        v=({"type": "string", "default": text}, "x"))])
-        self.wait_for_rows("SELECT * FROM made", [("b", "1969-12-31 23:59:59.999", "-1.06", "x")])
-        self.assertEqual(self.column_types("made"), ["varchar(255)", "datetime(3)", "decimal(65,2)", "text"])
-        self.assertEqual(self.database.sql("INSERT INTO made (id) VALUES ('c'); SELECT v FROM made WHERE id = 'c'"), [(text,)])
+                                        v=({"type": "string", "default": text}, "x"), empty=({"type": "string", "default": ""}, "y"))])
+        self.wait_for_rows("SELECT * FROM made", [("b", "1969-12-31 23:59:59.999", "-1.06", "x", "y")])
+        self.assertEqual(self.column_types("made"), ["varchar(255)", "datetime(3)", "decimal(65,2)", "text", "text"])
+        self.assertEqual(self.database.sql("INSERT INTO made (id) VALUES ('c'); SELECT v, `empty` FROM made WHERE id = 'c'"), [(text, "")])
 
     def test_the_sink_writes_debeziums_logical_types(self):
         point = struct.pack("<BIdd", 1, 1, 1.5, 2.5)
@@ -97,6 +98,27 @@ class JdbcMySql(unittest.TestCase):
                            [("2155", "b", 513, "-833:20:00.000001", "2038-01-19 05:14:07.500000", "0000-00-00 00:00:00.000000", "18446744073709551615",
                              "3.4028234663852886e38", point.hex().upper(), '{"a": "\\"😀"}')])
         self.assertEqual(self.column_types("logical")[1:-1], ["year", "text", "bit(10)", "time(6)", "timestamp(6)", "timestamp(6)", "decimal(65,0)", "float", "geometry"])
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_captured_changes_are_copied_to_both_databases(self):
+        target = self.enterContext(Postgres())
+        self.database.sql("""CREATE TABLE origin (id bigint unsigned PRIMARY KEY, y year DEFAULT 2001, e enum('a', 'b') DEFAULT 'b', s set('p', 'q'), b bit(10) DEFAULT 5,
+                                                  j json, t time(6), ts timestamp(3) NOT NULL DEFAULT now(3), u int unsigned, raw blob);
+                             INSERT INTO origin (id) VALUES (1)""")
+        self.lab.create("origin", self.database.source("origin", "shop.origin") | {"bigint.unsigned.handling.mode": "precise", "skipped.operations": "none"})
+        self.lab.wait_for_records("origin.shop.origin", 1)
+        self.database.sql("""TRUNCATE origin; INSERT INTO origin (id) VALUES (2), (3); DELETE FROM origin WHERE id = 2; ALTER TABLE origin ADD w varchar(9) DEFAULT 'new';
+                             INSERT INTO origin VALUES (18446744073709551615, 2155, 'a', 'p,q', 513, '[1]', '23:59:59.000001', '2020-01-01 02:00:00.5', 4294967295,
+                                                        X'00ff', 'é')""")
+        for name, database in (("copy", self.database), ("remote", target)):
+            self.lab.create(name, database.change_event_sink(name) | {"topics": "origin.shop.origin", "truncate.enabled": "true"})
+        query = "SELECT id + 0.0, y, e, s, b, CONCAT(j), t, UNIX_TIMESTAMP(ts) + 0.000000, u, raw, w FROM {} ORDER BY id"
+        self.wait_for_rows(query.format("copy"), self.database.sql(query.format("origin")))
+        last = {"id": 2**64 - 1, "y": 2155, "e": "a", "s": "p,q", "b": "1000000001", "j": [1] if not self.database.is_mariadb else "[1]", "t": "23:59:59.000001",
+                "ts": 1577836800.5, "u": 2**32 - 1, "raw": "\\x00ff", "w": "é"}
+        rows = self.lab.wait("the last row", lambda: len(rows := target.rows(
+            "SELECT id, y, e, s, b, j, t, extract(epoch FROM ts) AS ts, u, raw, w FROM remote ORDER BY id")) == 2 and rows[1]["id"] > 3 and rows)
+        self.assertEqual((rows[0]["id"], rows[0]["w"], rows[1]), (3, "new", last))
 
     def test_a_value_that_the_server_would_change_is_a_bad_record(self):
         self.database.sql("""CREATE TABLE picky (id int AUTO_INCREMENT PRIMARY KEY, v varchar(3) CHARACTER SET latin1, n decimal(4, 2), f double, at datetime,
@@ -123,6 +145,9 @@ class JdbcMySql(unittest.TestCase):
         self.database.sql("CREATE TABLE loose (ID varchar(9), N int); INSERT INTO loose VALUES ('a', 0), ('0', 0), ('1', 0)")
         self.feed("loose", [keyed(0), keyed(1, n=5), keyed(2, n=5)], **{"insert.mode": "update"})
         self.wait_for_rows("SELECT * FROM loose ORDER BY id", [("1", 5), ("a", 0)])
+        self.database.sql("CREATE TABLE toasted (id int PRIMARY KEY, n int, body text)")
+        self.feed("toasted", [keyed(1, n=1, body="b"), keyed(1, n=1, body=PLACEHOLDER), keyed(2, n=2, body=PLACEHOLDER)], **{"highwater.missing.row.timeout.ms": 0})
+        self.assertEqual((self.refused("toasted", 1), self.database.sql("SELECT * FROM toasted")), ([2], [(1, 1, "b")]))
         self.feed("unindexed", [keyed(1, n=1)], **{"table.name.format": "loose"})
         self.assertIn("has no unique index", self.lab.wait_for_failure("unindexed"))
 

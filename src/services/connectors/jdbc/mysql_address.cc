@@ -134,7 +134,7 @@ class UrlReader {
       if (!match) return failure("sessionVariables must be NAME=CONSTANT, separated by commas");
       const std::string name = http::to_lower(*match->groups[1]);
       const bool is_ours =
-          is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes,max_error_count", name) ||
+          is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes", name) ||
           name.starts_with("character_set_") || name == "collation_connection" ||
           (access_ == Access::write && name == "sql_mode") || (access_ == Access::read && name.ends_with("_isolation"));
       if (!is_ours) address_.session_variables += fmt::format("@@session.{} = {}, ", name, *match->groups[2]);

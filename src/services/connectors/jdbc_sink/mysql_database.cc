@@ -24,13 +24,13 @@ constexpr std::size_t packet_margin_bytes = 64;
 // Zero dates stay allowed, so that a copy can have them.
 constexpr char strict_session[] =
     "SET sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', "
-    "sql_notes = 1, max_error_count = 1024";
+    "sql_notes = 1";
 
 // Data exceptions, violated constraints, exceptions of triggers, and such errors with a general SQLSTATE.
 bool is_data_error(unsigned code, std::string_view state) {
-  // Truncated, too large a row, mixed collations, no partition, bad text, JSON or geometry, a check, a view's check.
+  // Truncated, no default, too large a row, mixed collations, no partition, bad text, JSON or geometry, a check, a view's check.
   constexpr unsigned general[] = {
-      1265, 1118, 1267, 1526, 1300, 1366, 3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
+      1265, 1364, 1118, 1267, 1526, 1300, 1366, 3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
   return state.starts_with("22") || state.starts_with("23") || state == "45000" ||
          std::ranges::count(general, code) > 0;
 }
@@ -138,6 +138,7 @@ class MysqlDatabase final : public Database {
   TaskResult<std::string> read_warnings(const mysql::Outcome& done) {
     if (done.warnings == 0) return "";
     HW_ASSIGN(const mysql::Rows warnings, connection_->query("SHOW WARNINGS"));
+    if (warnings.size() == 0) return fatal("The server hides its warnings; raise max_error_count");
     for (int row = 0; row < warnings.size(); ++row) {
       if (is_harmless_warning(warnings.integer(row, 1)) || (options_.may_round && warnings.text(row, 0) == "Note"))
         continue;
