@@ -29,8 +29,8 @@ class History(CaptureTest):
         self.resume("evolving")
         self.assertEqual([row for _, row in self.rows("evolving", 5)], [{"id": 1, "a": 1}, {"id": 2, "a": 2}, {"ä": 30, "id": 3}, {"ä": 40, "id": 4}, {"id": 5}])
         changes = [(key, value) for key, value in self.records("evolving", 1) if value["source"]["table"] == "evolving"]
-        self.assertEqual([value["tableChanges"][0]["type"] for _, value in changes], ["CREATE", "ALTER", "ALTER", "DROP", "CREATE"])
-        self.assertEqual((changes[1][0], changes[1][1]["ddl"]), ({"databaseName": "shop"}, "ALTER TABLE evolving ADD a int"))
+        self.assertEqual([value["tableChanges"][0]["type"] for _, value in changes], ["DROP", "CREATE", "ALTER", "ALTER", "DROP", "CREATE"])
+        self.assertEqual((changes[2][0], changes[2][1]["ddl"]), ({"databaseName": "shop"}, "ALTER TABLE evolving ADD a int"))
         self.assertNotIn("hidden", str(self.lab.consume("evolving-schema-history")))
 
     def test_tables_are_captured_after_a_rename_or_a_change_of_the_filter(self):

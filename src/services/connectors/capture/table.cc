@@ -63,7 +63,8 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     if (!field_names.insert(column.field.name).second)
       return failure(fmt::format("two columns of {} become the field {}; set field.name.adjustment.mode=avro_unicode",
                                  made.name_, column.field.name));
-    if (info.key_position) keys.emplace(*info.key_position, column);
+    if (info.key_position)
+      keys.emplace(*info.key_position, column).first->second.field.schema = info.key_schema.value_or(*info.schema);
     made.shorten(column, info, log);
     if (is_included) made.value_columns_.push_back(std::move(column));
   }

@@ -27,7 +27,8 @@ struct ColumnInfo {
   std::string type_name;         // for messages
   std::optional<Schema> schema;  // with optionality and default; nothing for a type that is left out
   std::optional<int> key_position;
-  bool is_plain = false;  // one string of characters, or of bytes, that may be truncated
+  bool is_plain = false;                  // one string of characters, or of bytes, that may be truncated
+  std::optional<Schema> key_schema = {};  // if it differs in the key
 };
 
 struct Column {

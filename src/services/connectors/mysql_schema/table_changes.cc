@@ -33,7 +33,7 @@ Json column_json(const Table& table, std::size_t index, Comments comments) {
                             {"jdbcType", column.jdbc_type},
                             {"typeName", column.type_name},
                             {"typeExpression", column.type_name},
-                            {"charsetName", text_or_null(column.charset)}});
+                            {"charsetName", column.type_name == "JSON" ? Json() : text_or_null(column.charset)}});
   if (column.length) json.add("length", *column.length);
   if (column.scale) json.add("scale", *column.scale);
   json.add("position", index + 1);

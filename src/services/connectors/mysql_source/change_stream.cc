@@ -7,6 +7,7 @@
 
 #include "foundation/base/try.h"
 #include "foundation/base/utf8.h"
+#include "services/connectors/mysql_source/schema_changes.h"
 #include "services/connectors/mysql_source/snapshot.h"
 
 namespace highwater::connect::mysql_source {
@@ -193,10 +194,12 @@ TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<
     for (const TableId& id : effect.tables) {
       if (!options_.captures(id)) continue;
       HW_ASSIGN(const auto table, schemas_.table(id, after));
-      count_change();
+      const bool is_new = count_change();
       const std::size_t first = records.size();
-      table->append_truncate(origin_, records);
-      finish_change(table->full_name(), records, first);
+      // As in Debezium, it is a transaction only in MariaDB.
+      const bool is_numbered = reader_.log().server().dialect.mariadb;
+      if (is_new || is_numbered) table->append_truncate(origin_, records);
+      if (is_numbered) finish_change(table->full_name(), records, first);
     }
   }
   if (effect.kind != Effect::Kind::schema) return {};
@@ -206,7 +209,7 @@ TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<
       context_.log().warn("{} at {} has changed the rows of {}, and the binlog has no events for that",
                           effect.unlogged_by, coordinates().text(), id.to_string());
   if (count_change() && options_.writes_schema_changes)
-    append_schema_changes(statement.sql, effect, origin_, options_, records);
+    SchemaChanges{origin_, options_, records}.add_statement(statement.sql, effect);
   return {};
 }
 
@@ -230,6 +233,8 @@ TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
   auto known = bindings_.find(rows.table.get());
   if (known == bindings_.end()) {
     const TableId id{rows.table->database, rows.table->table};
+    HW_TRY(schemas_.table(id, position_after()));  // which may have to fetch the definition
+    schemas_.adopt_labels(*rows.table);
     HW_ASSIGN(auto table, schemas_.table(id, position_after()));
     auto formats = table->formats_for(*rows.table);
     if (!formats)

@@ -1,4 +1,6 @@
 // The keys of Debezium's MySQL and MariaDB connectors, from release 0.9 to 3.3.
+#include <algorithm>
+
 #include "foundation/base/try.h"
 #include "services/connectors/capture/keys.h"
 #include "services/connectors/mysql_source/options.h"
@@ -183,6 +185,8 @@ void add_mysql_source_connectors(std::vector<ConnectorClass>& classes) {
   type.name = "io.debezium.connector.mariadb.MariaDbConnector";
   type.task_class = "io.debezium.connector.mariadb.MariaDbConnectorTask";
   type.keys = binlog_source_keys("disable");
+  // Debezium's MariaDB connector includes comments without being asked.
+  std::ranges::find(type.keys, "include.schema.comments", &ConfigKey::name)->default_value = "true";
   type.start_source = [](const Config& config, SourceContext& context) {
     return mysql_source::start_source(config, context, "mariadb");
   };

@@ -55,10 +55,15 @@ TaskResult<std::string> show_create(mysql::Connection& connection, const TableId
 
 TaskResult<Definitions> read_definitions(mysql::Connection& connection, Scope scope, const Options& options) {
   Definitions definitions;
-  HW_ASSIGN(const mysql::Rows databases, connection.query("SELECT SCHEMA_NAME FROM information_schema.SCHEMATA"));
+  HW_ASSIGN(
+      const mysql::Rows databases,
+      connection.query(
+          "SELECT SCHEMA_NAME, DEFAULT_CHARACTER_SET_NAME, DEFAULT_COLLATION_NAME FROM information_schema.SCHEMATA"));
   for (int row = 0; row < databases.size(); ++row)
     if (const std::string name = databases.text(row, 0); options.stores_database(name))
-      HW_TRY(add_definition(connection, {name}, {}, options, definitions));
+      HW_TRY(add_definition(connection, {name},
+                            {.charset = databases.text(row, 1), .collation = databases.text(row, 2)}, options,
+                            definitions));
   if (scope == Scope::databases) return definitions;
   HW_ASSIGN(const mysql::Rows tables, connection.query(tables_query));
   for (int row = 0; row < tables.size(); ++row)

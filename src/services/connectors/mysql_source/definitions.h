@@ -10,8 +10,10 @@
 namespace highwater::connect::mysql_source {
 
 struct Definition {
-  std::string ddl;
+  std::string ddl = {};
   bool is_transactional = true;
+  std::string charset = {};  // of a database
+  std::string collation = {};
 };
 
 // A database has an id without a table, so it precedes its tables.

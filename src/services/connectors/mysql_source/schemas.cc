@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_schema/table_changes.h"
 
 namespace highwater::connect::mysql_source {
 
@@ -124,35 +122,13 @@ std::vector<TableId> Schemas::captured_tables() const {
   return ids;
 }
 
-void append_schema_changes(const std::string& ddl, const Effect& effect, const Origin& origin, const Options& options,
-                           std::vector<Record>& records) {
-  const std::string base = "io.debezium.connector." + options.connector_name + ".SchemaChange";
-  const Schema text = Schema(Type::string).optional();
-  const Schema key = Schema::structure({{"databaseName", Type::string}}).with_name(base + "Key").with_version(1);
-  const Value statement = Value::string(is_utf8(ddl) ? ddl : printable(ddl));
-  const auto append = [&](const TableId& id, std::span<const mysql_schema::TableChange> changes) {
-    const SourceBlock source(options, id);
-    const Value database = Value::string(id.database);
-    const Schema schema = Schema::structure({{"source", source.schema()},
-                                             {"ts_ms", Type::int64},
-                                             {"databaseName", text},
-                                             {"schemaName", text},
-                                             {"ddl", text},
-                                             {"tableChanges", mysql_schema::table_changes_schema()}});
-    Value value =
-        Value::structure({source.at(origin),
-                          Value::int64(origin.now_us / 1000),
-                          database,
-                          {},
-                          statement,
-                          table_changes_value(changes, mysql_schema::Comments{options.types.includes_comments})});
-    records.push_back({.topic = options.prefix,
-                       .key = {key, Value::structure({database})},
-                       .value = {schema.with_name(base + "Value").with_version(1), std::move(value)},
-                       .partition = 0});
-  };
-  if (effect.changes.empty()) append(effect.tables.empty() ? TableId{effect.database} : effect.tables.front(), {});
-  for (const auto& change : effect.changes) append(change.id, {&change, 1});
+void Schemas::adopt_labels(const mysql_binlog::TableMap& map) {
+  const TableId id{map.database, map.table};
+  const auto definition = catalog_.find(id);
+  if (!definition) return;
+  for (std::size_t cell = 0; cell < std::min(map.columns.size(), definition->columns.size()); ++cell)
+    if (auto labels = mysql_types::restored_labels(definition->columns[cell], map.columns[cell]))
+      catalog_.set_labels(id, definition->columns[cell].name, std::move(*labels));
 }
 
 }  // namespace highwater::connect::mysql_source

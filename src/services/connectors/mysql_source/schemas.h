@@ -33,6 +33,9 @@ class Schemas {
   // `position`.
   TaskResult<std::shared_ptr<const Table>> table(const TableId& id, const Position& position);
 
+  // Takes those labels of ENUM and SET columns from the map that SHOW CREATE TABLE could not print.
+  void adopt_labels(const mysql_binlog::TableMap& map);
+
   const mysql_schema::Catalog& catalog() const { return catalog_; }
   std::vector<TableId> captured_tables() const;
   std::string history_head() const { return history_.head(); }
@@ -49,9 +52,5 @@ class Schemas {
   mysql_schema::Catalog catalog_;
   std::map<TableId, std::shared_ptr<const Table>> tables_;  // made from catalog_ on demand
 };
-
-// For the topic of schema changes: one record for each table change, or one for a statement without any.
-void append_schema_changes(const std::string& ddl, const mysql_schema::Effect& effect, const Origin& origin,
-                           const Options& options, std::vector<Record>& records);
 
 }  // namespace highwater::connect::mysql_source

@@ -56,10 +56,11 @@ TaskResult<mysql::Connection> open_database(const Options& options, const TaskCo
 
 TaskResult<Server> Server::read(mysql::Connection& connection) {
   HW_ASSIGN(const mysql::Rows rows,
-            connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('log_bin', 'binlog_format', "
-                             "'binlog_row_image', 'binlog_order_commits', 'gtid_mode', 'server_id', 'server_uuid', "
-                             "'log_slave_updates', 'log_replica_updates', 'lower_case_table_names', "
-                             "'character_set_server', 'slave_parallel_workers', 'replica_parallel_workers')"));
+            connection.query(
+                "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('log_bin', 'binlog_format', "
+                "'binlog_row_image', 'binlog_order_commits', 'gtid_mode', 'server_id', 'server_uuid', "
+                "'log_slave_updates', 'log_replica_updates', 'lower_case_table_names', "
+                "'character_set_server', 'collation_server', 'slave_parallel_workers', 'replica_parallel_workers')"));
   Server server;
   auto& variables = server.variables;
   for (int row = 0; row < rows.size(); ++row)

@@ -3,10 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "foundation/base/try.h"
 #include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_source/schemas.h"
+#include "services/connectors/mysql_source/schema_changes.h"
 
 namespace highwater::connect::mysql_source {
 
@@ -15,6 +16,8 @@ Snapshot::Snapshot(View view, const Server& server, const Options& options, Sour
       context_(context),
       view_(std::move(view)),
       catalog_(server.dialect),
+      server_collation_(server.variables.contains("collation_server") ? server.variables.at("collation_server") : ""),
+      next_drop_(options.writes_schema_changes ? view_.definitions.begin() : view_.definitions.end()),
       next_definition_(view_.definitions.begin()),
       origin_{.time_us = capture::wall_clock_us(),
               .snapshot = Value::string("true"),
@@ -23,10 +26,15 @@ Snapshot::Snapshot(View view, const Server& server, const Options& options, Sour
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
   origin_.now_us = capture::wall_clock_us();
+  const SchemaChanges changes{origin_, options_, records};
+  if (const auto collation = std::exchange(server_collation_, {}); collation && options_.writes_schema_changes)
+    changes.add_charset(catalog_.server().charset, *collation);
   for (std::size_t bytes = 0; bytes < batch_bytes; bytes += capture::event_overhead_bytes) {
     if (table_) {
       HW_ASSIGN(const std::size_t row_bytes, read_row(records));
       bytes += row_bytes;
+    } else if (next_drop_ != view_.definitions.end()) {
+      if (const TableId& id = (next_drop_++)->first; !id.table.empty()) changes.add_drop(id);
     } else if (next_definition_ != view_.definitions.end()) {
       bytes += announce_definition(records);
     } else if (next_table_ < view_.tables.size()) {
@@ -45,8 +53,14 @@ std::size_t Snapshot::announce_definition(std::vector<Record>& records) {
   constexpr std::size_t growth = 16;  // from a statement to its record
   const auto& [id, definition] = *next_definition_++;
   const auto effect = catalog_.apply(definition.ddl, {.database = id.database});
-  if (effect && options_.writes_schema_changes)
-    append_schema_changes(definition.ddl, *effect, origin_, options_, records);
+  if (effect && options_.writes_schema_changes) {
+    const SchemaChanges changes{origin_, options_, records};
+    if (!id.table.empty()) {
+      changes.add_statement(definition.ddl, *effect);
+    } else if (next_definition_ != view_.definitions.end() && next_definition_->first.database == id.database) {
+      changes.add_database(id.database, definition);
+    }
+  }
   const bool cascades =
       std::ranges::any_of(std::array{"ON DELETE CASCADE", "ON DELETE SET", "ON UPDATE CASCADE", "ON UPDATE SET"},
                           [&](const char* action) { return definition.ddl.contains(action); });

@@ -32,7 +32,9 @@ class Snapshot {
   const Options& options_;
   SourceContext& context_;
   View view_;
-  mysql_schema::Catalog catalog_;  // of the definitions that were announced; the stream's can be older
+  mysql_schema::Catalog catalog_;                // of the definitions that were announced; the stream's can be older
+  std::optional<std::string> server_collation_;  // until it is announced
+  Definitions::const_iterator next_drop_;
   Definitions::const_iterator next_definition_;
   std::size_t next_table_ = 0;
   std::optional<Table> table_;  // whose rows the connection is sending

@@ -134,6 +134,25 @@ std::string_view without_spaces(std::string_view text) {
 
 }  // namespace
 
+bool has_doubtful_labels(const Column& column) {
+  if (std::ranges::none_of(column.labels, [](const std::string& label) { return label.contains('?'); })) return false;
+  const auto charset = Charset::find(column.charset);
+  return charset && charset->max_character_bytes() == 4;
+}
+
+std::optional<std::vector<std::string>> restored_labels(const Column& column,
+                                                        const mysql_binlog::ColumnFormat& logged) {
+  if (logged.members.size() != column.labels.size() || !has_doubtful_labels(column)) return std::nullopt;
+  const Charset charset = *Charset::find(column.charset);
+  std::vector<std::string> labels;
+  for (const std::string& member : logged.members) {
+    auto label = charset.to_utf8(member);
+    if (!label) return std::nullopt;
+    labels.push_back(std::move(*label));
+  }
+  return labels == column.labels ? std::nullopt : std::optional(std::move(labels));
+}
+
 Result<ColumnType> ColumnType::make(const Column& column, const TypeOptions& options) {
   ColumnType type;
   type.column_ = column;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "services/connect/api/record.h"
 #include "services/connectors/capture/semantic_types.h"
@@ -38,6 +39,12 @@ struct TypeOptions {
   // If the selector of a TinyIntOneToBooleanConverter matches: tinyint_1, or every_tinyint with length.checker=false.
   Booleans booleans = Booleans::none;
 };
+
+// Whether a '?' in a label may stand for a character that SHOW CREATE TABLE cannot print.
+bool has_doubtful_labels(const mysql_schema::Column& column);
+// For such a column, the labels of a table map that has them, if they differ.
+std::optional<std::vector<std::string>> restored_labels(const mysql_schema::Column& column,
+                                                        const mysql_binlog::ColumnFormat& logged);
 
 class ColumnType {
  public:
