@@ -97,7 +97,7 @@ def differences(ours, theirs, path=""):
     if isinstance(ours, dict) and isinstance(theirs, dict):
         return [line for key in ours | theirs for line in differences(ours.get(key, "(none)"), theirs.get(key, "(none)"), f"{path}.{key}")]
     if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
-        labels = (item.get("field", n) if isinstance(item, dict) else n for n, item in enumerate(ours))
+        labels = (item.get("field", item.get("name", n)) if isinstance(item, dict) else n for n, item in enumerate(ours))
         return [line for label, left, right in zip(labels, ours, theirs) for line in differences(left, right, f"{path}.{label}")]
     return [] if ours == theirs else [f"{path}: ours {str(ours)[:200]!r}, Debezium's {str(theirs)[:200]!r}"]
 

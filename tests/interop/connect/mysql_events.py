@@ -19,6 +19,23 @@ from mysql_workload import CHANGES, TABLES, VARIANTS, setup  # noqa: E402
 from services import Platform  # noqa: E402
 
 CLOCKS = ("ts_ms", "ts_us", "ts_ns")
+# Where Debezium changes data, as docs/compatibility.md lists it: the end of the path, and our value.
+FAULTS = {
+    r"faults.*after.float_": ("1.2345678", "16777215.0"),
+    r"faults.*real_(.type)?": ("double", "1.23456789012345"),
+    r"faults.*integer_unsigned_(.type)?": ("int64", "4294967295"),
+    r"faults.*after.tinyint_1_": ("True",),
+    r"faults.*after.datetime_": ("-12219724800000",),
+    r"faults.*after.enum_a_b_c_": ("a,b",),
+    r"faults.*after.varchar_2_character_set_latin1_": ("\x81",),
+    r"varchar_9_default_it_s_.default(ValueExpression)?": ("it's",),
+    r"bigint_default_9007199254740993_.default": ("9007199254740993",),
+    r"zeros.*after.year_": ("0",),
+    r"zeros.*after.timestamp_null_": ("None",),
+    r"article(.optional)?": ("True", "None"),
+    r"^mariadb.*(before|after).uuid_": ("123e4567-e89b-12d3-a456-426655440000",),
+    r"^mariadb.*after.varchar_20_character_set_cp932_": ("日本①",),
+}
 
 
 def capture(database, labs):
@@ -56,11 +73,28 @@ def without_clocks(record):
     return record
 
 
+def corrected(topic, records):
+    """Debezium's records with a TIMESTAMP's default in UTC, and with bounds for exactly the transactions that have events."""
+    records = json.loads(re.sub("2024-03-01(.)02:55:01", r"2024-02-29\g<1>21:25:01", json.dumps(records)))
+    if not topic.endswith(".transaction"):
+        return records
+    counted = {record["key"]["payload"]["id"] for record in records if record["value"]["payload"]["event_count"]}
+    return [record for record in records if record["key"]["payload"]["id"] in counted]
+
+
+def is_fault(line):
+    return any(re.search(f"{path}: ours {re.escape(repr(value))}, ", line) for path, values in FAULTS.items() for value in values)
+
+
 def compare(ours, theirs):
     found = []
-    for topic, records in theirs.items():
-        found += [f"{topic}: {len(ours[topic])} records, Debezium {len(records)}"] * (len(ours[topic]) != len(records))
-        found += [f"{topic}{line}" for pair in zip(ours[topic], records) for line in differences(*map(without_clocks, pair))]
+    for topic in theirs:
+        own, records = ours[topic], corrected(topic, theirs[topic])
+        if topic == "mariadb_other.transaction":  # Debezium does not end that of a TRUNCATE
+            truncation = next(record["value"]["payload"] for record in theirs["mariadb_other.shop.keyless"] if record["value"]["payload"]["op"] == "t")
+            own = [record for record in own if record["key"]["payload"]["id"] != truncation["transaction"]["id"]]
+        found += [f"{topic}: {len(own)} records, Debezium {len(records)}"] * (len(own) != len(records))
+        found += [f"{topic}{line}" for pair in zip(own, records) for line in differences(*map(without_clocks, pair))]
     return found
 
 
@@ -70,14 +104,13 @@ def main():
     parser.add_argument("--jars", required=True)
     parser.add_argument("--flavors", default="mysql,mariadb")
     parser.add_argument("--keep", help="a folder for the records of both sides; if it has Debezium's already, Debezium is not run")
-    parser.add_argument("--only-debezium", action="store_true")
     arguments = parser.parse_args()
     settings = worker_settings("events") | {"value.converter.replace.null.with.default": "false"}
     failed = False
     with contextlib.ExitStack() as stack:
         # The topic's name is a part of the schemas, so each side has its own broker.
         platform = stack.enter_context(Platform(arguments.binary))
-        labs = {} if arguments.only_debezium else {"ours": Lab(platform.bootstrap, platform.start("connect", settings))}
+        labs = {"ours": Lab(platform.bootstrap, platform.start("connect", settings))}
         for flavor in arguments.flavors.split(","):
             records = {}
             if arguments.keep and os.path.exists(path := f"{arguments.keep}/{flavor}-theirs.json"):
@@ -91,11 +124,11 @@ def main():
             for side in records if arguments.keep else ():
                 with open(f"{arguments.keep}/{flavor}-{side}.json", "w", encoding="utf-8") as file:
                     json.dump(records[side], file)
-            if arguments.only_debezium:
-                continue
-            found = compare(records["ours"], records["theirs"])
+            every = compare(records["ours"], records["theirs"])
+            found = [line for line in every if not is_fault(line)]
             total = sum(map(len, records["theirs"].values()))
-            print("\n".join([*dict.fromkeys(found), f"{flavor}: {total} records, {len(found)} differences from Debezium {downloads.DEBEZIUM}"]))
+            print("\n".join([*dict.fromkeys(found), f"{flavor}: {total} records, {len(found)} differences from Debezium {downloads.DEBEZIUM}, "
+                                                    f"besides {len(every) - len(found)} from its known faults"]))
             failed |= bool(found)
     return int(failed)
 
