@@ -22,11 +22,12 @@ constexpr std::size_t max_bindings = 1024;
 
 }  // namespace
 
-ChangeStream::ChangeStream(LogReader log, Offset offset, Schemas& schemas, const Options& options,
-                           SourceContext& context)
+ChangeStream::ChangeStream(LogReader log, Offset offset, Schemas& schemas, IncrementalSnapshot& incremental,
+                           const Options& options, SourceContext& context)
     : options_(options),
       context_(context),
       schemas_(schemas),
+      incremental_(incremental),
       reader_(std::move(log), options, TransactionBuilder::Keep::small),
       offset_(std::move(offset)) {
   if (!options.transaction_topic.empty()) bounds_.emplace(options.transaction_topic);
@@ -190,6 +191,7 @@ TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<
   HW_ASSIGN(const Effect effect, schemas_.apply(statement, coordinates(), after));
   bytes_ += statement.sql.size();
   if (effect.kind == Effect::Kind::dml) return check_logged_change(effect);
+  incremental_.on_statement(effect);
   if (effect.kind == Effect::Kind::truncate && !options_.skips('t')) {
     for (const TableId& id : effect.tables) {
       if (!options_.captures(id)) continue;
@@ -245,7 +247,9 @@ TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
                       id.to_string(), coordinates().text(), formats.error().text));
     const bool has_events = options_.captures(id) && !table->definition().is_sequence;
     if (bindings_.size() >= max_bindings) bindings_.clear();
-    known = bindings_.emplace(rows.table.get(), Binding{rows.table, std::move(table), std::move(*formats), has_events})
+    known = bindings_
+                .emplace(rows.table.get(), Binding{rows.table, std::move(table), std::move(*formats), has_events,
+                                                   options_.is_signal_table(id)})
                 .first;
   }
   if (const auto started = rows_.start(rows.view(), known->second.formats); !started)
@@ -274,6 +278,8 @@ TaskResult<> ChangeStream::on_row(std::vector<Record>& records) {
                       table.full_name(), coordinates().text(), checked.error().text));
   }
   const bool is_new = count_change();
+  if (binding_->has_signals && is_new && rows_.before().empty())
+    HW_TRY(incremental_.on_signal_row(table.definition(), rows_.after()));
   Result<void> appended;
   if (binding_->has_events && (is_new || bounds_)) {
     const std::size_t first = records.size();

@@ -12,7 +12,7 @@
 
 #include "services/connectors/capture/metadata_records.h"
 #include "services/connectors/mysql_binlog/row_reader.h"
-#include "services/connectors/mysql_source/schemas.h"
+#include "services/connectors/mysql_source/incremental_snapshot.h"
 #include "services/connectors/mysql_source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
@@ -20,7 +20,8 @@ namespace highwater::connect::mysql_source {
 class ChangeStream {
  public:
   // `log` has started at the offset, and `schemas` are those of the offset.
-  ChangeStream(LogReader log, Offset offset, Schemas& schemas, const Options& options, SourceContext& context);
+  ChangeStream(LogReader log, Offset offset, Schemas& schemas, IncrementalSnapshot& incremental, const Options& options,
+               SourceContext& context);
 
   // Sets the batch's records, ends_transaction and idle_socket.
   TaskResult<> read(SourceBatch& batch);
@@ -36,6 +37,7 @@ class ChangeStream {
     std::shared_ptr<const Table> table;
     std::vector<mysql_binlog::ColumnFormat> formats;
     bool has_events = false;
+    bool has_signals = false;
   };
 
   TaskResult<> on_transaction(Transaction& transaction);
@@ -57,6 +59,7 @@ class ChangeStream {
   const Options& options_;
   SourceContext& context_;
   Schemas& schemas_;
+  IncrementalSnapshot& incremental_;
   TransactionReader reader_;
   PreparedTransactions prepared_;
   std::optional<capture::TransactionRecords> bounds_;

@@ -55,7 +55,8 @@ Result<Offset> Offset::from_json(const Json& json) {
   HW_ASSIGN(offset.position, Position::from_json(json));
   // Debezium leaves "snapshot" in the offset of the last row.
   const std::string& snapshot = json["snapshot"].text();
-  offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && json["snapshot_completed"].text() != "true";
+  offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && snapshot != "INCREMENTAL" &&
+                          json["snapshot_completed"].text() != "true";
   if (json["checksum"].as_int() != position_checksum(json)) return offset;
   Position& position = offset.position;
   if (json.contains("gtids") && !position.gtids) position.gtids.emplace();

@@ -28,6 +28,8 @@ class BinlogSource final : public SourceTask {
     HW_ASSIGN(server_, Server::read(connection));
     HW_TRY(check_binlog_settings(connection, server_, options_));
     schemas_.emplace(server_, options_, context_);
+    incremental_.emplace(context_.offset(partition_), *schemas_, options_, context_);
+    HW_TRY(incremental_->open_signal_topic(context_.offset(partition_)));
     bool is_resumed = false;
     if (stored && options_.streams()) {
       HW_ASSIGN(is_resumed, resume(connection, *stored));
@@ -153,14 +155,19 @@ class BinlogSource final : public SourceTask {
     const Position& position = offset_.position;
     context_.log().info("Reading the binlog from {}",
                         log.started_by_gtid() ? "the GTIDs " + position.gtids->text() : position.at.text());
-    stream_.emplace(std::move(log), offset_, *schemas_, options_, context_);
+    stream_.emplace(std::move(log), offset_, *schemas_, *incremental_, options_, context_);
     return {};
   }
 
   TaskResult<> poll_stream(SourceBatch& batch) {
     HW_TRY(stream_->read(batch));
+    HW_TRY(incremental_->advance(stream_->offset(), batch));
     const Clock::time_point now = Clock::now();
-    Clock::time_point due = now + offset_interval;
+    Clock::time_point due = std::min(now + offset_interval, std::max(now, incremental_->due()));
+    if (incremental_->take_changed()) {
+      owes_offset_ = true;
+      offset_due_ = now;
+    }
     if (batch.ends_transaction && !options_.heartbeat_topic.empty()) {
       HW_TRY(beat(batch.records));
       due = std::min(due, heartbeat_due_);
@@ -193,7 +200,9 @@ class BinlogSource final : public SourceTask {
   }
 
   void add_offset(SourceBatch& batch, const Offset& offset) const {
-    batch.offsets.push_back({partition_, offset.to_json()});
+    Json json = offset.to_json();
+    incremental_->add_to(json);
+    batch.offsets.push_back({partition_, std::move(json)});
   }
 
   TlsFiles tls_files_;
@@ -202,6 +211,7 @@ class BinlogSource final : public SourceTask {
   Json partition_;
   Server server_;
   std::optional<Schemas> schemas_;
+  std::optional<IncrementalSnapshot> incremental_;
   Offset offset_;  // where the stream starts
   bool owes_first_offset_ = false;
   std::optional<Snapshot> snapshot_;  // at most one of these two exists

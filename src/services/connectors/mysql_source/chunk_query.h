@@ -1,0 +1,80 @@
+// The statements that read one chunk of an incremental snapshot: the rows whose order columns are in a range.
+//
+// A transaction is in the binlog before queries see it. So a chunk is read only once all that was streamed is visible.
+// MariaDB tells the position of a transaction's view, and MySQL the GTIDs that are visible. Without those, a row is
+// written to the signal table: commits become visible in the order of the binlog.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/connectors/capture/signals.h"
+#include "services/connectors/mysql_source/server.h"
+
+namespace highwater::connect::mysql_source {
+
+struct OrderColumn {
+  std::string name;
+  mysql_types::ColumnType type;
+};
+
+struct ChunkRequest {
+  TableId table;
+  std::string select_list;
+  std::vector<OrderColumn> order;  // none is nullable
+  std::string condition;           // empty for all rows
+  capture::SnapshotProgress progress;
+  std::int64_t rows = 0;  // and all that equal the last in the order
+  Position streamed;
+};
+
+struct Chunk {
+  enum class Outcome : std::uint8_t { read, too_large, delayed, failed };
+  using Row = std::vector<std::optional<std::string>>;
+
+  Outcome outcome = Outcome::read;
+  std::string reason;  // what it is delayed by, or why it failed
+  std::vector<Row> rows;
+  std::size_t bytes = 0;
+  capture::SnapshotProgress progress;  // after the rows; the values are in Base64
+  bool is_last = false;
+  Coordinates log_end;  // after the query; the rows show no later change
+};
+
+// Beyond this, a request for more than one row is too_large.
+inline constexpr std::size_t chunk_bytes = 4 << 20;
+
+// One connection, which is opened when it is needed. The references outlive it.
+class ChunkQuery {
+ public:
+  ChunkQuery(const Options& options, const TaskContext& context) : options_(options), context_(context) {}
+
+  // An error is one of the connection.
+  TaskResult<Chunk> read(const ChunkRequest& request);
+
+ private:
+  using Texts = std::vector<std::string>;
+
+  TaskResult<> connect();
+  TaskResult<> read_between_watermarks(const ChunkRequest& request, Chunk& chunk);
+  TaskResult<> write_watermark(const std::string& statement);
+  TaskResult<bool> begin_view(const Position& streamed, std::string_view unusable_watermark);
+  TaskResult<> read_range(const ChunkRequest& request, Chunk& chunk);
+  TaskResult<std::string> order_definition(const ChunkRequest& request);
+  TaskResult<Texts> find_end(const ChunkRequest& request);
+  TaskResult<Texts> find_key(const ChunkRequest& request, const std::string& condition, std::string_view direction,
+                             std::int64_t offset);
+  TaskResult<> read_rows(const ChunkRequest& request, const std::string& condition, Chunk& chunk);
+
+  const Options& options_;
+  const TaskContext& context_;
+  std::optional<mysql::Connection> connection_;
+  Server server_;
+  std::string watermark_error_;  // once it is set, none is written
+};
+
+}  // namespace highwater::connect::mysql_source

@@ -1,0 +1,83 @@
+// Reads the tables that signals ask for in chunks while the stream goes on. Its progress is a part of the offset.
+//
+// A chunk sees all that was streamed when its query started. It is delivered when the stream has reached the end of the
+// query, so that no older change follows its rows, and without the rows that had events meanwhile, since those may be
+// newer. Where the key of the events does not identify a row, it is delivered before such an event instead.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "services/connectors/capture/signal_topic.h"
+#include "services/connectors/mysql_source/chunk_reader.h"
+#include "services/connectors/mysql_source/schemas.h"
+
+namespace highwater::connect::mysql_source {
+
+class IncrementalSnapshot {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  // The references outlive it.
+  IncrementalSnapshot(const Json& offset, Schemas& schemas, const Options& options, SourceContext& context);
+  TaskResult<> open_signal_topic(const Json& offset);
+
+  // An inserted row, whose first columns are id, type and data.
+  TaskResult<> on_signal_row(const mysql_schema::Table& definition, Table::Cells row);
+  void on_statement(const mysql_schema::Effect& effect);
+  // With each batch of the stream, which ends at `offset`. Adds the rows of a chunk.
+  TaskResult<> advance(const Offset& offset, SourceBatch& batch);
+  // When advance() has work even if the stream stands still.
+  Clock::time_point due() const;
+
+  // Whether the snapshot's part of the offset has changed since the last call.
+  bool take_changed() { return std::exchange(has_changed_, false); }
+  void add_to(Json& offset) const;
+
+ private:
+  // From the start of a chunk's query to its delivery.
+  struct Window {
+    std::shared_ptr<const Table> table;
+    bool has_unique_key = false;
+    Clock::time_point opened;
+    Origin origin;
+    std::unordered_set<Value, serde::ValueHash> changed_keys;  // that `records` do not account for yet
+    std::optional<Chunk> chunk;                                // once the query has ended
+    std::vector<Record> records;                               // of its rows
+    std::vector<std::string> bad_rows;
+  };
+
+  const std::string& table_name() const { return queue_.requests.front().table; }
+  TaskResult<> on_signal(const capture::Signal& signal);
+  TaskResult<std::vector<TableId>> captured_tables() const;
+  TaskResult<> open_window(const Position& position);
+  TaskResult<ChunkRequest> make_request(const Table& table, const Position& position) const;
+  TaskResult<> on_events(std::vector<Record>& records);
+  TaskResult<> receive_chunk();
+  TaskResult<> deliver(std::vector<Record>& records, std::size_t place);
+  void give_up(const std::string& reason);
+  void discard_window();
+  void on_queue_change();
+
+  Schemas& schemas_;
+  const Options& options_;
+  SourceContext& context_;
+  std::optional<capture::SignalTopic> signal_topic_;
+  capture::SnapshotQueue queue_;
+  bool has_changed_ = false;
+  // The rest is about the first request.
+  std::optional<TableId> table_id_;
+  std::int64_t chunk_rows_;  // less than configured while rows are large
+  Milliseconds delay_{0};    // grows while chunks are delayed
+  Clock::time_point query_due_;
+  std::optional<ChunkReader> reader_;
+  std::optional<Window> window_;
+};
+
+}  // namespace highwater::connect::mysql_source
