@@ -2,18 +2,12 @@
 databases, one directly and one through PgBouncer. Workers, poolers, sessions and the server are killed meanwhile. At the end, every
 value of both copies must have the same text as the original."""
 
-import argparse
 import contextlib
-import random
-import subprocess
-import time
 
-from connector_lab import Lab, worker_settings
+from copy_oracle import RETRIES, TOPICS, Oracle, Table, main, victims_of
 from pgbouncer import PgBouncer
 from postgres import Postgres, literal
 from postgres_values import DECLARATIONS, STRING_VALUES, TEXT_VALUES, VALUES
-from services import Platform
-from waiting import PATIENCE
 
 COPIES = ("direct", "pooled")
 # A schema of the database, the settings of its source, and the values beyond VALUES that those can carry.
@@ -24,50 +18,6 @@ FORMS = {
 }
 FORMATS = "SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = postgres; SET standard_conforming_strings = on;"
 ODD_FORMATS = ("DateStyle = 'SQL, DMY'", "TimeZone = 'Asia/Kathmandu'", "IntervalStyle = sql_standard", "standard_conforming_strings = off")
-KEYS = 12  # few, so that they are reused
-LAST_KEY = 1000
-
-
-class Table:
-    """Generates statements, and knows which keys exist. `columns` has the type of each, and SQL for its values."""
-
-    def __init__(self, name, columns, rng, partitions=""):
-        self.name, self.columns, self.rng, self.keys = name, columns, rng, set()
-        definitions = "".join(f", {column} {kind}" for column, (kind, _) in columns.items())
-        self.definition = f"CREATE TABLE {name} (id int PRIMARY KEY{definitions}) {partitions};"
-
-    def insert(self, key, pick=None):
-        self.keys.add(key)
-        values = (f", {(pick or self.rng.choice)(choices)}" for _, choices in self.columns.values())
-        return f"INSERT INTO {self.name} (id, {', '.join(self.columns)}) VALUES ({key}{''.join(values)});"
-
-    def insert_every_value(self, first_key):
-        count = max(len(choices) for _, choices in self.columns.values())
-        return "".join(self.insert(first_key + n, lambda choices, n=n: choices[n % len(choices)]) for n in range(count))
-
-    def move(self, old, new):
-        self.keys = self.keys - {old} | {new}
-        return f"UPDATE {self.name} SET id = {new} WHERE id = {old};"
-
-    def change(self):
-        key, other = self.rng.sample(range(KEYS), 2)
-        luck = self.rng.random()
-        if key not in self.keys:
-            return self.insert(key)
-        if luck < 0.04:
-            self.keys = {key for key in self.keys if key >= KEYS and self.is_kept()}
-            return f"DELETE FROM {self.name} WHERE id < {KEYS};" if self.is_kept() else f"TRUNCATE {self.name};"
-        if luck < 0.2:
-            self.keys.remove(key)
-            return f"DELETE FROM {self.name} WHERE id = {key};"
-        if luck < 0.45:
-            return self.move(key, -1) + self.move(other, key) + self.move(-1, other) if other in self.keys else self.move(key, other)
-        column = self.rng.choice(list(self.columns))
-        return f"UPDATE {self.name} SET {column} = {self.rng.choice(self.columns[column][1])} WHERE id = {key};"
-
-    def is_kept(self):
-        """A truncate would remove the rows with every value."""
-        return self.name.endswith(("scalars", "arrays"))
 
 
 def scalar_columns(extras):
@@ -141,17 +91,13 @@ def tables_of(schema, rng, large_bytes):
             Evolving(f"{schema}.evolving", rng)]
 
 
-class Oracle:
+class PostgresOracle(Oracle):
+    original, copies, sources = "postgres", COPIES, FORMS
+
     def __init__(self, stack, binary, seed, large_bytes):
-        self.rng, self.changes, self.kills = random.Random(seed), 0, 0
         self.database = stack.enter_context(Postgres())
         self.pooler = stack.enter_context(PgBouncer(self.database))
-        platform = stack.enter_context(Platform(binary, {"group.min.session.timeout.ms": 1000}))
-        settings = worker_settings("copy") | {"session.timeout.ms": 4000, "offset.flush.interval.ms": 1000, "producer.compression.type": "lz4",
-                                              "value.converter.replace.null.with.default": "false", "producer.max.request.size": 4_000_000,
-                                              "connector.client.config.override.policy": "All",
-                                              "exactly.once.source.support": "enabled" if seed % 2 == 0 else "disabled"}
-        self.lab = Lab(platform.bootstrap, platform.start("connect", settings))
+        super().__init__(stack, binary, seed)
         self.tables = [table for schema in FORMS for table in tables_of(schema, self.rng, large_bytes)]
 
     def start(self):
@@ -160,18 +106,15 @@ class Oracle:
             self.database.run(f"CREATE DATABASE {copy} TEMPLATE postgres;" + "".join(f"ALTER DATABASE {copy} SET {odd};" for odd in ODD_FORMATS),
                               database="template1")
         self.change("".join(table.insert_every_value(100) for table in self.tables))
-        common = {"errors.retry.delay.max.ms": 200}
         for schema, (forms, _) in FORMS.items():
-            self.lab.create(schema, self.database.source(schema, f"{schema}\\..*") | common | forms | {
-                "include.unknown.datatypes": "true", "skipped.operations": "none", "publish.via.partition.root": "true",
-                "topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1,
-                "topic.creation.default.max.message.bytes": 4_000_000})
+            self.lab.create(schema, self.database.source(schema, f"{schema}\\..*") | RETRIES | forms | {
+                "include.unknown.datatypes": "true", "skipped.operations": "none", "publish.via.partition.root": "true"} | TOPICS)
         topics = [self.topic_of(table) for table in self.tables]
         self.lab.wait("the snapshots' topics", lambda: len(self.end_offsets()) == len(topics), interval=0.2)
         urls = {"direct": f"jdbc:postgresql://127.0.0.1:{self.database.port}/direct", "pooled": self.pooler.url("pooled")}
         # Several sinks share the pool's sessions.
         for name, copy, share in [("direct", "direct", topics), *((f"pooled{n}", "pooled", topics[n::3]) for n in range(3))]:
-            self.lab.create(name, self.database.change_event_sink("${source.schema}.${source.table}") | common | {
+            self.lab.create(name, self.database.change_event_sink("${source.schema}.${source.table}") | RETRIES | {
                 "connection.url": urls[copy], "topics": ",".join(share), "truncate.enabled": "true", "batch.size": self.rng.choice([7, 3000]),
                 "consumer.override.group.instance.id": name})
 
@@ -180,7 +123,7 @@ class Oracle:
         return f"{table.name.split('.')[0]}.{table.name}"
 
     def change(self, sql):
-        self.changes += sql.count(";INSERT") + sql.count(";UPDATE") + sql.count(";DELETE") + sql.count(";TRUNCATE")
+        self.count(sql)
         self.database.run(FORMATS + sql)
 
     def work(self, transactions):
@@ -193,7 +136,6 @@ class Oracle:
         self.change(sql)
 
     def kill(self, victim):
-        self.kills += 1
         if victim == "sessions":
             self.database.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'highwater-connect'")
             return
@@ -203,25 +145,6 @@ class Oracle:
         if victim == "worker":
             process.wait_ready()
 
-    def mark(self, key):
-        """Waits until the copies have a new row of each table, and so all that precedes it."""
-        self.change("".join(table.insert(key) for table in self.tables))
-        query = " UNION ALL ".join(f"SELECT id FROM {table.name} WHERE id = {key}" for table in self.tables)
-        for copy in COPIES:
-            self.lab.wait(f"the row {key} in {copy}", lambda copy=copy: len(self.database.rows(query, database=copy)) == len(self.tables), interval=0.2)
-
-    def end_offsets(self):
-        partitions = [f"-t{self.topic_of(table)}:0:-1" for table in self.tables]
-        lines = subprocess.run(["kcat", "-Q", "-b", self.lab.bootstrap, *partitions], capture_output=True, text=True, timeout=PATIENCE).stdout
-        return {words[0]: int(words[-1]) for words in map(str.split, lines.splitlines()) if words[-1].isdigit()}
-
-    def has_committed_all(self):
-        """Otherwise a sink still holds a record that may turn out to be bad."""
-        ends = self.end_offsets()
-        committed = [entry for name in self.lab.names if name not in FORMS for entry in self.lab.worker.get(f"/connectors/{name}/offsets").json()["offsets"]]
-        # A source's transaction marker may be the last offset.
-        return len(committed) == 2 * len(ends) and all(entry["offset"]["kafka_offset"] >= ends[entry["partition"]["kafka_topic"]] - 1 for entry in committed)
-
     def content(self, database):
         def cells(table):
             values = ", ".join(f"('{column} {kind}', {column}::text)" for column, (kind, _) in table.columns.items())
@@ -230,48 +153,15 @@ class Oracle:
 
         return set(self.database.run(FORMATS + "".join(map(cells, self.tables)), database=database).split("\n"))
 
-    def compare(self):
-        """Returns the number of values."""
-        original = self.content("postgres")
-        for copy in COPIES:
-            copied = self.content(copy)
-            differences = sorted([f"{cell}  (original)" for cell in original - copied] + [f"{cell}  ({copy})" for cell in copied - original])
-            assert not differences, f"{len(differences)} differences:\n" + "\n".join(differences[:60])
-        return len(original)
-
 
 def check_copies(binary, seed, victims, transactions, large_bytes):
     """Runs `transactions` before each kill. An even seed has an exactly-once source. Returns a summary."""
     with contextlib.ExitStack() as stack:
-        oracle = Oracle(stack, binary, seed, large_bytes)
+        oracle = PostgresOracle(stack, binary, seed, large_bytes)
         oracle.start()
         oracle.change("".join(table.insert_every_value(200) for table in oracle.tables))
-        for number, victim in enumerate(victims):
-            # Often with the sinks caught up, so that the kill finds them writing and not starting.
-            if number % 2 == 0:
-                oracle.mark(LAST_KEY + 1 + number)
-            oracle.work(transactions)
-            oracle.kill(victim)
-        oracle.work(transactions)
-        oracle.mark(LAST_KEY)
-        oracle.lab.wait("the sinks' last commits", oracle.has_committed_all, interval=0.2)
-        return f"seed {seed}: {oracle.changes} statements, {oracle.kills} kills, {oracle.compare()} values equal in both copies"
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
-    parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3, 4])
-    parser.add_argument("--kills", type=int, default=12)
-    parser.add_argument("--transactions", type=int, default=150, help="before each kill")
-    parser.add_argument("--large-bytes", type=int, default=1_500_000)
-    arguments = parser.parse_args()
-    for seed in arguments.seeds:
-        begun = time.monotonic()
-        victims = random.Random(seed).choices(["worker", "worker", "pooler", "sessions", "server"], k=arguments.kills)
-        summary = check_copies(arguments.binary, seed, victims, arguments.transactions, arguments.large_bytes)
-        print(f"{summary}, {time.monotonic() - begun:.0f} s", flush=True)
+        return f"seed {seed}: {oracle.run(victims, transactions)}"
 
 
 if __name__ == "__main__":
-    main()
+    main(__doc__, lambda seed, given: check_copies(given.binary, seed, victims_of(seed, given.kills, "pooler"), given.transactions, given.large_bytes))
