@@ -3,12 +3,15 @@
 import base64
 import concurrent.futures
 import json
+import os
 import random
+import shutil
 import struct
 import unittest
 
 from harness import BINARY
 
+from certificates import RSA, Authority
 from connect_api import offsets, wait_for_states
 from connector_lab import Lab, with_schema, worker_settings
 from mysql import MARIADB, MySql
@@ -43,8 +46,8 @@ class JdbcMySql(unittest.TestCase):
     def setUpClass(cls):
         # The server is lenient, and is not in UTC.
         cls.database = cls.enterClassContext(MySql(options=["--sql-mode=", "--default-time-zone=+02:00", "--max-allowed-packet=128K"]))
-        platform = cls.enterClassContext(Platform(BINARY))
-        cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("jdbc")))
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY))
+        cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("jdbc") | {"highwater.file.allowed.paths": platform.folder}))
         cls.database.sql(f"""CREATE USER reader IDENTIFIED BY '{PASSWORD}'; GRANT SELECT ON shop.* TO reader;
                              CREATE USER writer IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, INSERT, UPDATE, DELETE ON shop.* TO writer""")
 
@@ -176,6 +179,26 @@ class JdbcMySql(unittest.TestCase):
         self.lab.wait("the database", lambda: self.database.sql("SHOW DATABASES LIKE 'other'"))
         self.wait_for_rows("SELECT n FROM other.fresh", [(1,)])
 
+    def test_the_sink_passes_a_read_only_host_and_verifies_the_next(self):
+        authority, stranger = (Authority(os.path.join(self.platform.folder, name), RSA) for name in ("authority", "stranger"))
+        server = self.enterContext(MySql())
+        identity, trusted = (shutil.copy(path, server.folder) for path in (authority.issue("/CN=localhost"), authority.certificate))
+        os.chmod(identity, 0o644)
+        server.sql(f"ALTER USER {USER} REQUIRE X509")
+        server.stop()
+        server.options += [f"--ssl-cert={identity}", f"--ssl-key={identity}", f"--ssl-ca={trusted}"]
+        server.start()
+        self.database.sql("SET GLOBAL read_only = 1")
+        self.addCleanup(self.database.sql, "SET GLOBAL read_only = 0")
+        tls = f"/shop?clientCertificateKeyStoreUrl=file:{authority.issue('/CN=client')}"
+        self.feed("second", [keyed(1, n=1)], **{"connection.url": f"jdbc:mysql://127.0.0.1:{self.database.port},127.0.0.1:{server.port}{tls}", "auto.create": "true"})
+        self.lab.wait("the row", lambda: server.rows("SELECT n FROM second") == [{"n": 1}])
+        tls = f"jdbc:mysql://127.0.0.1:{server.port}{tls}&sslMode=VERIFY_IDENTITY&trustCertificateKeyStoreUrl=file://"
+        self.feed("trusted", [keyed(1, n=1)], **{"connection.url": tls + authority.certificate, "auto.create": "true"})
+        self.lab.wait("the row", lambda: server.rows("SELECT n FROM trusted") == [{"n": 1}])
+        self.feed("untrusted", [keyed(1, n=1)], **{"connection.url": tls + stranger.certificate})
+        self.assertIn("certificate", self.lab.wait_for_failure("untrusted"))
+
     # -- The source --
 
     def poll(self, name, mode, query_string="", **config):
@@ -257,7 +280,8 @@ class JdbcMySql(unittest.TestCase):
     def test_rows_of_one_timestamp_survive_a_limit(self):
         self.database.sql("CREATE TABLE tied (id int, at datetime NOT NULL); INSERT INTO tied VALUES " + ",".join(f"({n}, '2020-01-0{1 + n // 10}')" for n in range(40)))
         self.poll("tied", "timestamp", **{"batch.max.rows": 3, "query.suffix": "LIMIT 14"})
-        self.assertEqual(sorted(self.ids("tied", 40)), list(range(40)))
+        self.poll("computed", "timestamp", **{"query": "SELECT *, uuid() AS new FROM tied", "topic.prefix": "q-computed"})
+        self.assertEqual([sorted(self.ids(name, 40)) for name in ("tied", "computed")], [list(range(40))] * 2)
 
     def test_a_table_that_is_refilled_fails_the_source_and_one_that_is_rebuilt_does_not(self):
         refill = "TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('w'), ('x'), ('y'), ('z')"

@@ -83,7 +83,8 @@ TEST_CASE("a MySQL URL that would change the server or its security is refused w
   for (const std::string rest :
        {"///b", "//u:secret@a/b", "//u:secret/x@a/b", "//address=(host=secret)/b", "replication://a/b",
         "//a?socketFactory=secret", "//a?localSocket=secret", "//a?sslMode=secret", "//a?useSSL=secret",
-        "//a?password=x&secret", "//a?trustCertificateKeyStoreUrl=secret", "//a?tlsVersions=TLSv1.3",
+        "//a?password=x&secret", "//a?trustCertificateKeyStoreUrl=secret",
+        "//a?sslMode=VERIFY_CA&trustStore=https://secret/", "//a?tlsVersions=TLSv1.3",
         "//a?allowPublicKeyRetrieval=false", "//a?sessionVariables=global.secret=1", "//a?sessionVariables=a=secret()"})
     CHECK(!ReadAddress("jdbc:mysql:" + rest).config.errors().at("connection.url").contains("secret"));
 }

@@ -21,6 +21,10 @@ using mysql::TlsMode;
 constexpr std::string_view switches =
     "usessl,requiressl,verifyservercertificate,trustservercertificate,disablesslhostnameverification,"
     "allowpublickeyretrieval,tinyint1isbit,transformedbitisboolean,yearisdatetype,createdatabaseifnotexist";
+constexpr std::string_view store_parameters =
+    "trustcertificatekeystoreurl,trustcertificatekeystorepassword,trustcertificatekeystoretype,truststore,"
+    "truststorepassword,truststoretype,clientcertificatekeystoreurl,clientcertificatekeystorepassword,"
+    "clientcertificatekeystoretype,keystore,keystorepassword,keystoretype";
 // They name Java classes, another way to the server, or a restriction of the login.
 constexpr std::string_view refused_parameters =
     "socketfactory,propertiestransform,queryinterceptors,statementinterceptors,connectionlifecycleinterceptors,"
@@ -55,6 +59,7 @@ class UrlReader {
       *setting = value;
       return true;
     }
+    if (is_in(store_parameters, name)) return read_store(name, value);
     if (name == "connecttimeout") return read_timeout(given, value, address_.settings.connect_timeout);
     if (name == "sockettimeout") return read_timeout(given, value, address_.settings.silence_limit);
     if (name == "zerodatetimebehavior") return read_zero_dates(replace_all(word, "_", ""));
@@ -108,6 +113,19 @@ class UrlReader {
     return found == texts.end() ? nullptr : found->second;
   }
 
+  // A store's content tells its type.
+  Result<bool> read_store(std::string_view name, std::string_view value) {
+    const std::string key = name.starts_with("trust") ? "database.ssl.truststore" : "database.ssl.keystore";
+    if (name.ends_with("password")) {
+      address_.stores[key + ".password"] = value;
+    } else if (!name.ends_with("type")) {
+      if (value.starts_with("file:")) value.remove_prefix(value.starts_with("file:///") ? 7 : 5);
+      if (value.contains(':')) return failure("a key store or trust store must be a local file");
+      address_.stores[key] = value;
+    }
+    return true;
+  }
+
   // The drivers' 0 means no limit, but every wait has one here.
   static Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds& limit) {
     const auto milliseconds = whole_number<std::int32_t>(value);
@@ -133,10 +151,10 @@ class UrlReader {
       const auto match = assignment->search(text).value_or(std::nullopt);
       if (!match) return failure("sessionVariables must be NAME=CONSTANT, separated by commas");
       const std::string name = http::to_lower(*match->groups[1]);
-      const bool is_ours =
-          is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes", name) ||
-          name.starts_with("character_set_") || name == "collation_connection" ||
-          (access_ == Access::write && name == "sql_mode") || (access_ == Access::read && name.ends_with("_isolation"));
+      const bool is_ours = is_in("time_zone,autocommit,sql_select_limit,completion_type,sql_notes", name) ||
+                           name.starts_with("character_set_") || name == "collation_connection" ||
+                           (access_ == Access::write && name == "sql_mode") ||
+                           (access_ == Access::read && name.ends_with("_isolation"));
       if (!is_ours) address_.session_variables += fmt::format("@@session.{} = {}, ", name, *match->groups[2]);
       all_act = all_act && !is_ours;
       text.remove_prefix(match->groups[0]->size());
@@ -154,7 +172,8 @@ class UrlReader {
       return false;
     if (name.contains("ssl") || name.contains("tls") || name.contains("keystore") || name.contains("truststore"))
       return failure(
-          "a parameter for TLS is not supported; use sslMode, and sslrootcert, sslcert and sslkey with PEM files");
+          "a parameter for TLS is not supported; use sslMode, trustCertificateKeyStoreUrl and "
+          "clientCertificateKeyStoreUrl");
     return false;
   }
 
@@ -199,25 +218,37 @@ Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds 
   HW_TRY(read_parameters(config, match->groups[4].value_or(""), is_mariadb ? Escapes::none : Escapes::percent,
                          [&](std::string_view name, const std::string& value) { return reader.read(name, value); }));
   HW_TRY(reader.finish(is_mariadb ? mysql::Flavor::mariadb : mysql::Flavor::mysql));
+  const bool has_authorities = address.stores.contains("database.ssl.truststore") || !address.settings.ca_file.empty();
+  if (has_authorities && address.settings.tls < TlsMode::verify_ca)
+    return failure("trusted certificates are given, but none is checked; set sslMode=VERIFY_CA or VERIFY_IDENTITY");
   return address;
 }
 
-TaskResult<mysql::Connection> open_connection(const MysqlAddress& address, Access access, const TaskContext& context) {
-  mysql::Settings settings = address.settings;
+TaskResult<mysql::Settings> MysqlDialer::with_files() {
+  mysql::Settings settings = address_.settings;
   for (std::string* file : {&settings.ca_file, &settings.certificate_file, &settings.key_file}) {
     if (file->empty()) continue;
-    const auto path = context.files().resolve(*file);
+    const auto path = context_.files().resolve(*file);
     if (!path) return fatal(fmt::format("a file in connection.url: {}", path.error().text));
     *file = *path;
   }
+  HW_TRY(files_.load(address_.stores, context_, settings));
+  return settings;
+}
+
+TaskResult<mysql::Connection> MysqlDialer::open() {
+  if (!settings_) {
+    HW_ASSIGN(settings_, with_files());
+  }
+  mysql::Settings settings = *settings_;
   TaskError error;
-  for (const Endpoint& endpoint : address.endpoints) {
+  for (const Endpoint& endpoint : address_.endpoints) {
     settings.host = endpoint.host;
     settings.port = endpoint.port;
-    auto connection = open_session(settings, address, context);
-    if (address.endpoints.size() == 1 || (!connection && !connection.error().is_retriable())) return connection;
+    auto connection = open_session(settings, address_, context_);
+    if (address_.endpoints.size() == 1 || (!connection && !connection.error().is_retriable())) return connection;
     const auto state = connection ? connection->query("SELECT @@read_only + 0") : std::unexpected(connection.error());
-    if (state && (access == Access::read || state->text(0, 0) == "0")) return connection;
+    if (state && (access_ == Access::read || state->text(0, 0) == "0")) return connection;
     error = state ? retriable(fmt::format("the server {}:{} is read-only", endpoint.host, endpoint.port)).error()
                   : state.error();
   }

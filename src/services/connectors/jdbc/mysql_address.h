@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "services/connectors/jdbc/url.h"
 #include "services/connectors/mysql/connection.h"
+#include "services/connectors/mysql/tls_files.h"
 
 namespace highwater::connect::jdbc {
 
@@ -21,6 +23,7 @@ struct MysqlAddress {
   std::vector<Endpoint> endpoints;  // tried in this order
   mysql::Settings settings;         // without host and port
   std::string session_variables;    // assignments for SET, each followed by a comma
+  Properties stores;                // for mysql::TlsFiles
   bool creates_database = false;
   ZeroDates zero_dates = ZeroDates::refuse;
   bool has_booleans = false;  // TINYINT(1) and BIT(1)
@@ -32,7 +35,23 @@ bool is_mysql_url(std::string_view url);
 // From connection.url and the keys connection.NAME. No message quotes a value.
 Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds silence_limit);
 
-// The session has the time zone UTC and autocommit.
-TaskResult<mysql::Connection> open_connection(const MysqlAddress& address, Access access, const TaskContext& context);
+// Opens the connections of a task. It must outlive them, and the address and the context must outlive it.
+class MysqlDialer {
+ public:
+  MysqlDialer(const MysqlAddress& address, Access access, const TaskContext& context)
+      : address_(address), access_(access), context_(context) {}
+
+  // The session has the time zone UTC and autocommit.
+  TaskResult<mysql::Connection> open();
+
+ private:
+  TaskResult<mysql::Settings> with_files();
+
+  const MysqlAddress& address_;
+  Access access_;
+  const TaskContext& context_;
+  mysql::TlsFiles files_;
+  std::optional<mysql::Settings> settings_;  // with the checked paths
+};
 
 }  // namespace highwater::connect::jdbc

@@ -28,9 +28,10 @@ constexpr char strict_session[] =
 
 // Data exceptions, violated constraints, exceptions of triggers, and such errors with a general SQLSTATE.
 bool is_data_error(unsigned code, std::string_view state) {
-  // Truncated, no default, too large a row, mixed collations, no partition, bad text, JSON or geometry, a check, a view's check.
-  constexpr unsigned general[] = {
-      1265, 1364, 1118, 1267, 1526, 1300, 1366, 3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
+  // Truncated, no default, too large a row, mixed collations, no partition, bad text, JSON or geometry, a check, a
+  // view's check.
+  constexpr unsigned general[] = {1265, 1364, 1118, 1267, 1526, 1300, 1366,
+                                  3157, 3643, 3819, 3854, 3988, 1369, my::other_row_error};
   return state.starts_with("22") || state.starts_with("23") || state == "45000" ||
          std::ranges::count(general, code) > 0;
 }
@@ -40,10 +41,11 @@ bool is_harmless_warning(std::int64_t code) { return code == 1287 || code == 168
 
 class MysqlDatabase final : public Database {
  public:
-  MysqlDatabase(const Options& options, const TaskContext& context) : options_(options), context_(context) {}
+  MysqlDatabase(const Options& options, const TaskContext& context)
+      : options_(options), dialer_(*options.address.mysql, jdbc::Access::write, context) {}
 
   TaskResult<> connect() {
-    HW_ASSIGN(connection_, jdbc::open_connection(*options_.address.mysql, jdbc::Access::write, context_));
+    HW_ASSIGN(connection_, dialer_.open());
     HW_TRY(connection_->execute(strict_session));
     HW_ASSIGN(const mysql::Rows packet, connection_->query("SELECT @@max_allowed_packet"));
     max_bytes_ = static_cast<std::size_t>(std::max<std::int64_t>(packet.integer(0, 0), 1024)) - packet_margin_bytes;
@@ -288,7 +290,7 @@ class MysqlDatabase final : public Database {
   }
 
   const Options& options_;
-  const TaskContext& context_;
+  jdbc::MysqlDialer dialer_;
   std::optional<mysql::Connection> connection_;
   std::size_t max_bytes_ = 0;  // of a statement
   std::map<const Statement*, Prepared> prepared_;

@@ -81,9 +81,8 @@ TaskResult<std::optional<RunningStatement>> oldest_writer(mysql::Connection& con
   return std::nullopt;
 }
 
-TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection, const std::string& query,
-                                                        const std::string& column) {
-  // A derived table hides where its columns come from. A LIMIT of the query's own overrides this one.
+TaskResult<std::vector<mysql::Field>> describe_query(mysql::Connection& connection, const std::string& query) {
+  // A LIMIT of the query's own overrides this one.
   HW_TRY(connection.execute("SET sql_select_limit = 0"));
   HW_ASSIGN(const std::vector<mysql::Field> fields, connection.stream(query));
   for (std::span<const mysql::TextCell> row;;) {
@@ -91,6 +90,12 @@ TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& conne
     if (row.empty()) break;
   }
   HW_TRY(connection.execute("SET sql_select_limit = 18446744073709551615"));
+  return fields;
+}
+
+TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection,
+                                                        std::span<const mysql::Field> fields,
+                                                        const std::string& column) {
   const auto field = std::ranges::find(fields, column, &mysql::Field::name);
   if (field == fields.end() || field->origin_table.empty()) return std::nullopt;
   const auto shape = connection.query(

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,13 +25,17 @@ struct RunningStatement {
 // The oldest that may write to the table, which has no name for a query.
 TaskResult<std::optional<RunningStatement>> oldest_writer(mysql::Connection& connection, const TableName& table);
 
+// With the origins of the columns, which a derived table hides.
+TaskResult<std::vector<mysql::Field>> describe_query(mysql::Connection& connection, const std::string& query);
+
 // A table and its AUTO_INCREMENT column.
 struct NumberedTable {
   TableName table;
   std::string column;
 };
 // Nothing if the query's column is none, or the user may not read its table.
-TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection, const std::string& query,
+TaskResult<std::optional<NumberedTable>> find_numbering(mysql::Connection& connection,
+                                                        std::span<const mysql::Field> fields,
                                                         const std::string& column);
 // The first and the last row, and those with the ids of `earlier`. Without table_id.
 TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const NumberedTable& numbered,

@@ -133,9 +133,13 @@ class MysqlReader final : public TableReader {
     HW_ASSIGN(const bool has_changed, adopt_columns(std::move(columns)));
     if (!has_changed || !order_) return {};
     const std::string before = keys_ ? keys_->key_columns() : "";
-    keys_.emplace(*order_, shape->fields(), table_, *options_);
+    std::vector<mysql::Field> fields = shape->fields();
+    if (table_.name.empty() && options_->uses_id != options_->uses_time) {
+      HW_ASSIGN(fields, describe_query(connection(), options_->query));
+    }
+    keys_.emplace(*order_, fields, table_, *options_);
     if (keys_->key_columns() != before) recent_.reset();
-    return options_->uses_time ? check_time_zone() : find_numbered_table();
+    return options_->uses_time ? check_time_zone() : find_numbered_table(fields);
   }
 
   TaskResult<> check_time_zone() {
@@ -158,11 +162,11 @@ class MysqlReader final : public TableReader {
     return {};
   }
 
-  TaskResult<> find_numbered_table() {
+  TaskResult<> find_numbered_table(std::span<const mysql::Field> fields) {
     const ResultColumn& column = order_->id_column();
     numbered_ = column.is_serial ? std::optional(NumberedTable{table_, column.name}) : std::nullopt;
     if (!table_.name.empty()) return {};
-    HW_ASSIGN(numbered_, find_numbering(connection(), options_->query, column.name));
+    HW_ASSIGN(numbered_, find_numbering(connection(), fields, column.name));
     return {};
   }
 
@@ -179,8 +183,8 @@ class MysqlReader final : public TableReader {
     const auto found = find_late_rows(last, now_ms);
     if (!found) return cannot_read(found.error());
     if (found->uncommitted) last = keys_->last_before(*found->uncommitted);
-    if (found->uncommitted != awaited_) awaited_since_ms_ = now_ms;
-    awaited_ = found->uncommitted;
+    const auto awaited = found->uncommitted ? std::optional(last) : std::nullopt;
+    if (std::exchange(awaited_, awaited) != awaited) awaited_since_ms_ = now_ms;
     if (awaited_) wait_for("a transaction that has written to it", now_ms - awaited_since_ms_, now_ms);
     const std::string missed = keys_->among(found->missed);
     if (!found->has_new || last <= pass_start_) return missed;
@@ -275,7 +279,7 @@ class MysqlReader final : public TableReader {
   std::optional<RecentRows> recent_;
   std::optional<RowKey> pass_start_;  // delivered_ when the pass began
   std::optional<RowKey> fetched_;     // of cells_
-  std::optional<RowKey> awaited_;     // the first uncommitted row
+  std::optional<RowKey> awaited_;     // the key before the first uncommitted row
   std::int64_t awaited_since_ms_ = 0;
 
   std::optional<NumberedTable> numbered_;  // only with mode=incrementing
@@ -285,7 +289,8 @@ class MysqlReader final : public TableReader {
 
 class MysqlDatabase final : public Database {
  public:
-  MysqlDatabase(const Options& options, SourceContext& context) : options_(options), context_(context) {}
+  MysqlDatabase(const Options& options, SourceContext& context)
+      : options_(options), context_(context), dialer_(*options.address.mysql, jdbc::Access::read, context) {}
 
   TaskResult<> connect() override {
     // An idle connection ends after wait_timeout, which is no failure to report.
@@ -340,9 +345,8 @@ class MysqlDatabase final : public Database {
   }
 
  private:
-  TaskResult<mysql::Connection> open(std::string_view isolation) const {
-    HW_ASSIGN(mysql::Connection connection,
-              jdbc::open_connection(*options_.address.mysql, jdbc::Access::read, context_));
+  TaskResult<mysql::Connection> open(std::string_view isolation) {
+    HW_ASSIGN(mysql::Connection connection, dialer_.open());
     HW_TRY(connection.execute(fmt::format("SET SESSION TRANSACTION ISOLATION LEVEL {}, READ ONLY", isolation)));
     // One result waits while the server sorts the other, and while Kafka is slow.
     HW_TRY(connection.execute("SET net_write_timeout = 3600"));
@@ -351,6 +355,7 @@ class MysqlDatabase final : public Database {
 
   const Options& options_;
   SourceContext& context_;
+  jdbc::MysqlDialer dialer_;
   Connections connections_;
 };
 

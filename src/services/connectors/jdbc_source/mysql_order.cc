@@ -38,13 +38,14 @@ std::string literal_of(std::int64_t packed) {
                      day % days, second / 3600, second / 60 % 60, second % 60, packed % 1'000'000);
 }
 
-// The primary key, or else the columns whose values two reads of the same row agree in.
+// The primary key, or else the stored integers and texts. A computed value, such as UUID(), may differ between two
+// reads.
 std::string hash_of(std::span<const mysql::Field> fields, const TableName& table, const Options& options) {
   const bool has_key = !table.name.empty() && std::ranges::any_of(fields, &mysql::Field::is_primary_key);
   std::string list;
   for (const mysql::Field& field : fields) {
     const std::string type = mysql_column(field, *options.address.mysql).type;
-    if (has_key ? field.is_primary_key : type.starts_with("int") || type == "text")
+    if (has_key ? field.is_primary_key : !field.origin_table.empty() && (type.starts_with("int") || type == "text"))
       list += fmt::format(", CRC32({})", mysql::quote_name(field.name));
   }
   return fmt::format("CRC32(CONCAT_WS(',', 0{}))", list);

@@ -4,9 +4,9 @@
 #include <chrono>
 
 #include "foundation/base/try.h"
+#include "services/connectors/mysql/tls_files.h"
 #include "services/connectors/mysql_source/change_stream.h"
 #include "services/connectors/mysql_source/snapshot.h"
-#include "services/connectors/mysql_source/tls_files.h"
 
 namespace highwater::connect::mysql_source {
 namespace {
@@ -23,7 +23,7 @@ class BinlogSource final : public SourceTask {
   TaskResult<> start(const Config& config) {
     HW_ASSIGN(const std::optional<Offset> stored, stored_offset());
     if (stored && !stored->is_in_snapshot && !options_.streams()) return {};
-    HW_TRY(tls_files_.load(config, context_, options_.connection));
+    HW_TRY(tls_files_.load(config.values(), context_, options_.connection));
     HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
     HW_ASSIGN(server_, Server::read(connection));
     HW_TRY(check_binlog_settings(connection, server_, options_));
@@ -205,7 +205,7 @@ class BinlogSource final : public SourceTask {
     batch.offsets.push_back({partition_, std::move(json)});
   }
 
-  TlsFiles tls_files_;
+  mysql::TlsFiles tls_files_;
   Options options_;
   SourceContext& context_;
   Json partition_;

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/tls_files.h"
+#include "services/connectors/mysql/tls_files.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -9,32 +9,34 @@
 #include "foundation/base/try.h"
 #include "io/tls/client_pem.h"
 
-namespace highwater::connect::mysql_source {
+namespace highwater::connect::mysql {
 
 TlsFiles::~TlsFiles() {
   for (const int descriptor : descriptors_) ::close(descriptor);
 }
 
-TaskResult<> TlsFiles::load(const Config& config, const TaskContext& context, mysql::Settings& settings) {
+TaskResult<> TlsFiles::load(const Properties& keys, const TaskContext& context, Settings& settings) {
   Properties stores;
   for (const std::string key : {"database.ssl.keystore", "database.ssl.truststore"}) {
-    if (config.text(key).empty()) continue;
-    const auto path = context.files().resolve(config.text(key));
+    if (trimmed_value(keys, key).empty()) continue;
+    const auto path = context.files().resolve(std::string(trimmed_value(keys, key)));
     if (!path) return fatal(path.error().text);
     stores[key + ".location"] = *path;
-    if (config.has(key + ".password")) stores[key + ".password"] = config.text(key + ".password");
+    if (const auto password = keys.find(key + ".password"); password != keys.end()) stores.insert(*password);
   }
   if (stores.empty()) return {};
   const auto pem = io::tls::load_client_pem(io::tls::Settings(stores, "database."));
   if (!pem) return fatal(pem.error().text);
-  HW_ASSIGN(settings.ca_file, add(pem->trusted));
+  if (!pem->trusted.empty()) {
+    HW_ASSIGN(settings.ca_file, add(pem->trusted));
+  }
+  if (pem->key.empty()) return {};
   HW_ASSIGN(settings.certificate_file, add(pem->certificate));
   HW_ASSIGN(settings.key_file, add(pem->key));
   return {};
 }
 
 TaskResult<std::string> TlsFiles::add(std::string_view content) {
-  if (content.empty()) return "";
   const int descriptor = ::memfd_create("pem", MFD_CLOEXEC);
   if (descriptor >= 0) descriptors_.push_back(descriptor);
   if (descriptor < 0 || ::write(descriptor, content.data(), content.size()) != std::ssize(content))
@@ -42,4 +44,4 @@ TaskResult<std::string> TlsFiles::add(std::string_view content) {
   return "/proc/self/fd/" + std::to_string(descriptor);
 }
 
-}  // namespace highwater::connect::mysql_source
+}  // namespace highwater::connect::mysql
