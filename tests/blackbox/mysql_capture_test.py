@@ -120,7 +120,7 @@ class Capture(CaptureTest):
         for key, value in [("database.hostname", "/var/run/mysqld.sock"), ("database.server.id", 0), ("database.ssl.truststore", "/etc/hostname"),
                            ("database.useSSL", "true"), ("gtid.source.excludes", "a"), ("converters", "own"), ("snapshot.mode", "custom"),
                            ("time.precision.mode", "adaptive"), ("schema.history.internal.kafka.topic", "keys"), ("database.include.list", "("),
-                           ("driver.allowLoadLocalInfile", "true"), ("database.pasword", "x")]:
+                           ("driver.allowLoadLocalInfile", "true"), ("column.exclude.lis", "x")]:
             self.assertEqual(list(self.lab.errors(config | {key: value})), [key])
 
 
