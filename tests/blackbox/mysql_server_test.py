@@ -27,10 +27,10 @@ class Servers(CaptureTest):
         (options.get("server") or self.database).sql(f"INSERT INTO {name} VALUES (1, 0)")
         self.rows(name, 1)
 
-    def purge(self):
-        self.database.sql("FLUSH BINARY LOGS")
-        newest = self.database.position()[0]
-        self.lab.wait("the purge", lambda: len(self.database.sql(f"PURGE BINARY LOGS TO '{newest}'; SHOW BINARY LOGS")) == 1)
+    def purge(self, server):
+        server.sql("FLUSH BINARY LOGS")
+        newest = server.position()[0]
+        self.lab.wait("the purge", lambda: len(server.sql(f"PURGE BINARY LOGS TO '{newest}'; SHOW BINARY LOGS")) == 1)
 
     def test_the_stream_continues_after_lost_connections_a_crash_and_silence(self):
         self.follow("outage", config={"highwater.silence.timeout.ms": 600})
@@ -49,13 +49,13 @@ class Servers(CaptureTest):
     def test_a_purged_binlog_fails_the_task_only_if_it_had_further_transactions(self):
         self.follow("purged")
         self.stop("purged")
-        self.purge()
+        self.purge(self.database)
         self.database.sql("INSERT INTO purged VALUES (2, 0)")
         self.resume("purged")
         self.assertEqual(self.ids("purged", 2), [1, 2])
         self.stop("purged")
         self.database.sql("INSERT INTO purged VALUES (3, 0)")
-        self.purge()
+        self.purge(self.database)
         self.resume("purged")
         self.fails("purged", "was purged", "snapshot.mode=when_needed")
         self.capture("purged", config={"snapshot.mode": "when_needed"})
@@ -79,7 +79,7 @@ class Servers(CaptureTest):
         self.database.sql("CREATE TABLE xa (id int PRIMARY KEY)")
         with self.database.session() as session:
             session.sql("XA START 'x'; INSERT INTO xa VALUES (1); XA END 'x'; XA PREPARE 'x'")
-            self.purge()
+            self.purge(self.database)
             self.stream("xa")
             session.sql("XA COMMIT 'x'")
         self.fails("xa", "The XA transaction X'78'", "purged")
@@ -95,7 +95,7 @@ class Servers(CaptureTest):
         self.remove("moved")
         for server in (replica, self.database):
             self.capture("moved", server=server)
-            self.fails("moved", "the server" if server is self.database else "does not have the transactions", "snapshot.mode=when_needed")
+            self.fails("moved", "snapshot.mode=when_needed", *["does not have the transactions"] * (server is replica))
         primary.sql("ALTER TABLE moved DROP n; INSERT INTO moved VALUES (2)")
         replica.sql(f"START {REPLICA}")
         self.lab.wait("the replica", lambda: replica.rows("SELECT id FROM moved WHERE id = 2"))
@@ -107,6 +107,17 @@ class Servers(CaptureTest):
         self.resume("moved")
         replica.sql("INSERT INTO moved VALUES (4)")
         self.assertEqual([row for _, row in self.rows("moved", 4)], [{"id": 1, "n": 0}, {"id": 2}, {"id": 3}, {"id": 4}])
+
+    @unittest.skipIf(IS_MARIADB, "MariaDB always has GTIDs")
+    def test_without_gtids_a_purge_and_another_server_fail_the_task(self):
+        server = self.enterContext(MySql())
+        self.follow("plain", server=server)
+        self.remove("plain")
+        self.capture("plain")
+        self.fails("plain", "without GTIDs the position cannot be found")
+        self.purge(server)
+        self.capture("plain", server=server)
+        self.fails("plain", "was purged; the server's oldest file is binlog.000002")
 
     def test_changes_without_their_whole_rows_fail_the_task(self):
         self.database.sql("CREATE TABLE other (n int)")

@@ -7,7 +7,7 @@ from harness import BINARY
 from connect_api import cluster_settings
 from mysql_capture import IS_MARIADB, SETTINGS, CaptureTest, numbers
 
-# After a change that cannot be rolled back, the servers log the whole transaction and its rollbacks.
+# After a change that cannot be rolled back, MariaDB logs the whole transaction and its rollbacks.
 KEEP_IN_LOG = "INSERT INTO untouched VALUES (1)"
 
 
@@ -37,7 +37,8 @@ class Transactions(CaptureTest):
         self.database.sql(f"""BEGIN; SAVEPOINT early; INSERT INTO undone VALUES (20, ''); {KEEP_IN_LOG}; ROLLBACK TO early; INSERT INTO undone VALUES (21, ''); COMMIT;
                               BEGIN; INSERT INTO undone VALUES (22, ''); CREATE TEMPORARY TABLE scratch (n int); {KEEP_IN_LOG}; ROLLBACK;
                               INSERT INTO undone VALUES (23, '')""")
-        self.assertTrue(any(text.startswith("ROLLBACK TO") for text in self.logged(start)))
+        if IS_MARIADB:
+            self.assertLessEqual({"ROLLBACK", "ROLLBACK TO `inner_one`"}, set(self.logged(start)))
         self.assertEqual(self.ids("undone", 6), [1, 5, 11, 15, 21, 23])
 
     def test_xa_rows_come_with_their_commit_also_if_they_were_prepared_before_the_snapshot_or_a_restart(self):
