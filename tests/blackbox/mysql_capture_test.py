@@ -3,10 +3,12 @@
 import json
 import re
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import BINARY
 
+from mysql import MySql
 from mysql_capture import IS_MARIADB, CaptureTest, numbers
 from postgres import PASSWORD
 
@@ -102,6 +104,25 @@ class Capture(CaptureTest):
             ids = self.lab.wait(f"the last row of {name}", lambda name=name: (ids := [row["id"] for _, row in self.rows(name, 1, "busy")])[-1] == 0 and ids)
             is_exact = IS_MARIADB or name not in ("none", "unlocked")
             self.assertEqual(sorted(ids if is_exact else set(ids)), list(range(last + 1)), name)
+
+    def test_a_commit_that_is_in_the_binlog_but_not_yet_visible_is_not_missed(self):
+        role = "master" if IS_MARIADB else "source"
+        for name, server in [("late", self.database), *([] if IS_MARIADB else [("late_gtid", self.enterContext(MySql(gtids=True)))])]:
+            if not IS_MARIADB:
+                server.sql("INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'")
+            server.sql("CREATE TABLE late (id int PRIMARY KEY)")
+            start, setting = server.position(), f"GLOBAL rpl_semi_sync_{role}"
+            server.sql(f"SET {setting}_wait_point = AFTER_SYNC, {setting}_timeout = 600000, {setting}_enabled = ON")
+            with ThreadPoolExecutor() as pool:
+                try:
+                    insert = pool.submit(server.sql, "INSERT INTO late VALUES (1)")
+                    self.lab.wait("the binlog", lambda server=server, start=start: server.position() > start)
+                    self.stream(name, "shop.late", {"snapshot.locking.mode": "none"}, server)
+                    self.assertFalse(insert.done())
+                finally:
+                    server.sql(f"SET {setting}_enabled = OFF")
+            self.assertEqual(self.rows(name, 1, "late"), [("c", {"id": 1})])
+            self.remove(name)
 
     def test_a_table_without_transactions_and_one_with_versions_are_captured(self):
         self.database.sql("CREATE TABLE plain (id int PRIMARY KEY) ENGINE = MyISAM; INSERT INTO plain VALUES (1)")

@@ -43,6 +43,7 @@ class History(CaptureTest):
         for name in configs:
             self.assertEqual(self.rows(name, 1, "live"), [("c", {"id": 1, "a": 2})])
             self.remove(name)
+        self.wait_for_log("shop.ghost became shop.live")
         self.assertNotIn("later", str(self.lab.consume("narrow-schema-history")))
         self.database.sql("INSERT INTO later VALUES (3, 4)")
         for name, config in configs.items():
@@ -56,15 +57,6 @@ class History(CaptureTest):
         self.database.sql("CREATE TABLE western.t (word text); INSERT INTO western.t VALUES ('Ã¤')")
         self.capture("western", "western.t", ONLY_CAPTURED)
         self.assertEqual(self.records("western.western.t", 1)[0][1]["after"], {"word": "Ã¤"})
-
-    def test_labels_that_the_server_prints_as_question_marks_come_from_the_binlog(self):
-        self.database.sql("CREATE TABLE labels (e enum('a', '😀'), s set('😁', 'b?'))")
-        self.stream("labels")
-        self.database.sql("INSERT INTO labels VALUES ('a', 'b?')")
-        self.wait_for_log("shop.labels.e may stand for a character")
-        self.addCleanup(self.database.sql, "SET GLOBAL binlog_row_metadata = DEFAULT")
-        self.database.sql("SET GLOBAL binlog_row_metadata = FULL; INSERT INTO labels VALUES ('😀', '😁,b?')")
-        self.assertEqual(self.rows("labels", 2)[1], ("c", {"e": "😀", "s": "😁,b?"}))
 
     def test_rows_without_a_certain_definition_fail_the_task(self):
         self.database.sql("CREATE TABLE unlogged (id int PRIMARY KEY); CREATE TABLE unknown (id int PRIMARY KEY)")

@@ -323,6 +323,10 @@ std::string_view Catalog::why_unknown(const TableId& id) const {
   return found == entries_.end() ? std::string_view() : found->second.cause;
 }
 
+bool Catalog::has_database(const std::string& name) const {
+  return database_charsets_.contains(lookup_name(server_, name));
+}
+
 std::vector<std::shared_ptr<const Table>> Catalog::tables() const {
   std::vector<std::shared_ptr<const Table>> known;
   for (const auto& [id, entry] : entries_) {

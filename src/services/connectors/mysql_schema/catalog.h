@@ -110,6 +110,8 @@ class Catalog {
   std::shared_ptr<const Table> find(const TableId& id) const;
   // Why the definition was lost, or empty.
   std::string_view why_unknown(const TableId& id) const;
+  // Otherwise its new tables inherit the server's character set.
+  bool has_database(const std::string& name) const;
   // In the order of their ids.
   std::vector<std::shared_ptr<const Table>> tables() const;
   // Replaces the labels of an ENUM or SET column with those from a better source, such as a table map event. Does

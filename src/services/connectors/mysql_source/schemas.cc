@@ -52,10 +52,10 @@ TaskResult<> Schemas::add(const TableId& id, const std::string& ddl, const Posit
 }
 
 // A table that the history has must be followed, even if the filters no longer admit it.
-bool Schemas::concerns(const Effect& effect, const Catalog& before) const {
+bool Schemas::concerns(const Effect& effect) const {
   const std::set<TableId> tables = changed_tables(effect);
   if (tables.empty()) return options_.stores_database(effect.database);
-  return std::ranges::any_of(tables, [&](const TableId& id) { return options_.stores(id) || before.find(id); });
+  return std::ranges::any_of(tables, [&](const TableId& id) { return options_.stores(id) || catalog_.find(id); });
 }
 
 TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates& at, const Position& after) {
@@ -72,7 +72,9 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
     return Effect();
   }
   if (effect->kind != Effect::Kind::schema && effect->unknown.empty()) return std::move(*effect);
-  if (!concerns(*effect, catalog_)) return Effect();
+  if (!concerns(*effect)) return Effect();
+  for (const TableId& id : changed_tables(*effect))
+    if (options_.stores(id) && !catalog_.has_database(id.database)) HW_TRY(fetch_database(id.database, after));
   effect = catalog_.apply(statement.sql, statement.session);
   if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
   for (const TableId& id : changed_tables(*effect)) tables_.erase(id);
@@ -113,6 +115,17 @@ TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
   HW_TRY(add(id, ddl, position));
   if (!catalog_.find(id)) return fatal("The server's present one cannot be read");
   return history_.flush();
+}
+
+// Its tables inherit its character set, which rarely changes.
+TaskResult<> Schemas::fetch_database(const std::string& name, const Position& position) {
+  HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
+  const auto ddl = show_create(connection, {name});
+  if (ddl) return add({name}, *ddl, position);
+  if (ddl.error().is_retriable()) return std::unexpected(ddl.error());
+  if (options_.captures_database(name))
+    context_.log().warn("Assuming the server's character set for new tables of {}. {}", name, ddl.error().text);
+  return {};
 }
 
 std::vector<TableId> Schemas::captured_tables() const {

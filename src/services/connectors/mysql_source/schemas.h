@@ -43,7 +43,8 @@ class Schemas {
  private:
   TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position);
   TaskResult<> fetch(const TableId& id, const Position& position);
-  bool concerns(const mysql_schema::Effect& effect, const mysql_schema::Catalog& before) const;
+  TaskResult<> fetch_database(const std::string& name, const Position& position);
+  bool concerns(const mysql_schema::Effect& effect) const;
 
   const Server& server_;
   const Options& options_;
