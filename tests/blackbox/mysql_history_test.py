@@ -58,6 +58,13 @@ class History(CaptureTest):
         self.capture("western", "western.t", ONLY_CAPTURED)
         self.assertEqual(self.records("western.western.t", 1)[0][1]["after"], {"word": "Ã¤"})
 
+    def test_changes_that_the_binlog_lacks_get_a_warning(self):
+        self.database.sql("CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (9)); CREATE TABLE parent (id int PRIMARY KEY)")
+        self.stream("parts", "shop.parts,shop.child")
+        self.database.sql("ALTER TABLE parts TRUNCATE PARTITION p; CREATE TABLE child (id int, foreign key (id) references parent (id) on delete cascade)")
+        self.wait_for_log("TRUNCATE PARTITION has changed the rows of shop.parts")
+        self.wait_for_log("A foreign key of shop.child changes its rows")
+
     def test_rows_without_a_certain_definition_fail_the_task(self):
         self.database.sql("CREATE TABLE unlogged (id int PRIMARY KEY); CREATE TABLE unknown (id int PRIMARY KEY)")
         self.stream("unknown", "shop.none", ONLY_CAPTURED)

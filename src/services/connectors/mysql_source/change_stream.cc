@@ -9,6 +9,7 @@
 #include "foundation/base/utf8.h"
 #include "services/connectors/mysql_source/schema_changes.h"
 #include "services/connectors/mysql_source/snapshot.h"
+#include "services/connectors/mysql_source/unlogged_rows.h"
 
 namespace highwater::connect::mysql_source {
 namespace {
@@ -206,10 +207,7 @@ TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<
   }
   if (effect.kind != Effect::Kind::schema) return {};
   bindings_.clear();
-  for (const TableId& id : effect.unlogged_rows)
-    if (options_.captures(id))
-      context_.log().warn("{} at {} has changed the rows of {}, and the binlog has no events for that",
-                          effect.unlogged_by, coordinates().text(), id.to_string());
+  warn_of_unlogged_rows(statement.sql, effect, options_, context_.log());
   if (count_change() && options_.writes_schema_changes)
     SchemaChanges{origin_, options_, records}.add_statement(statement.sql, effect);
   return {};

@@ -8,6 +8,7 @@
 #include "foundation/base/try.h"
 #include "services/connectors/mysql/quoting.h"
 #include "services/connectors/mysql_source/schema_changes.h"
+#include "services/connectors/mysql_source/unlogged_rows.h"
 
 namespace highwater::connect::mysql_source {
 
@@ -61,13 +62,7 @@ std::size_t Snapshot::announce_definition(std::vector<Record>& records) {
       changes.add_database(id.database, definition);
     }
   }
-  const bool cascades =
-      std::ranges::any_of(std::array{"ON DELETE CASCADE", "ON DELETE SET", "ON UPDATE CASCADE", "ON UPDATE SET"},
-                          [&](const char* action) { return definition.ddl.contains(action); });
-  if (cascades && options_.captures(id))
-    context_.log().warn(
-        "A foreign key of {} changes its rows, and the server does not write those changes to the binlog",
-        id.to_string());
+  if (effect) warn_of_unlogged_rows(definition.ddl, *effect, options_, context_.log());
   return growth * definition.ddl.size();
 }
 

@@ -8,6 +8,7 @@
 
 namespace highwater::connect::mysql_source {
 
-void warn_of_unlogged_rows(std::string ddl, const mysql_schema::Effect& effect, const Options& options, const Logger& log);
+void warn_of_unlogged_rows(std::string ddl, const mysql_schema::Effect& effect, const Options& options,
+                           const Logger& log);
 
 }  // namespace highwater::connect::mysql_source
