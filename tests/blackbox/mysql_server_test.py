@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import subprocess
 import unittest
 
 from harness import BINARY
@@ -152,7 +153,10 @@ class Servers(CaptureTest):
         server.stop()
         server.options += [f"--ssl-cert={identity}", f"--ssl-key={identity}", f"--ssl-ca={trusted}", "--binlog-ignore-db=ignored"]
         server.start()
-        tls = {"database.ssl.mode": "verify_identity", "database.ssl.truststore": authority.certificate, "database.ssl.keystore": authority.issue("/CN=client")}
+        store = os.path.join(authority.folder, "client.p12")
+        subprocess.run(["openssl", "pkcs12", "-export", "-in", authority.issue("/CN=client"), "-passout", "pass:store-secret", "-out", store], check=True)
+        tls = {"database.ssl.mode": "verify_identity", "database.ssl.truststore": authority.certificate, "database.ssl.keystore": store,
+               "database.ssl.keystore.password": "store-secret"}
         self.follow("secure", config=tls, server=server)
         self.capture("ignored", "ignored.t", tls, server)
         self.fails("ignored", "binlog-ignore-db", "ignored.t")

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "foundation/base/try.h"
 #include "services/connectors/mysql/quoting.h"
 #include "services/connectors/mysql_source/transaction_reader.h"
