@@ -73,13 +73,29 @@ bool HistoryRecord::precedes(const Position& start) const {
   return start.gtids || position.at <= start.at;
 }
 
+// Debezium may have taken over at an offset before our last records, and then repeats their statements.
+HistoryId HistoryChain::predecessor_in_debezium(const HistoryRecord& record) const {
+  const Position& later = record.position;
+  for (const auto& [id, own] : std::views::reverse(own_tail_))
+    if (own.gtids && later.gtids ? later.gtids->contains_all(*own.gtids) : own.at < later.at) return id;
+  return last_of_debezium_;
+}
+
 void HistoryChain::add(std::int64_t number, HistoryId id, const HistoryRecord& record) {
   if (!record.previous) {
     // A snapshot begins by dropping what an earlier one has created.
     const std::string statement = record.position.to_json().dump() + record.session.database + '\n' + record.ddl;
     if (!record.is_snapshot && !statements_of_debezium_.insert(history_id(statement)).second) return;
   }
-  links_.push_back({id, record.previous ? *record.previous : std::exchange(last_of_debezium_, id), number});
+  links_.push_back({id, record.previous ? *record.previous : predecessor_in_debezium(record), number});
+  if (record.previous) {
+    if (!own_tail_.empty() && own_tail_.back().second.at == record.position.at) own_tail_.pop_back();
+    if (own_tail_.size() == max_own_tail) own_tail_.pop_front();
+    own_tail_.emplace_back(id, record.position);
+  } else {
+    last_of_debezium_ = id;
+    own_tail_.clear();
+  }
   if (offset_.history.empty() && record.precedes(offset_.position)) last_before_offset_ = id;
 }
 

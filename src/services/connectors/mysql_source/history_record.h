@@ -3,11 +3,14 @@
 // and gaps are all recognized. Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "services/connectors/mysql_schema/catalog.h"
@@ -59,11 +62,16 @@ class HistoryChain {
     std::int64_t number = 0;
   };
 
+  static constexpr std::size_t max_own_tail = 10'000;
+
+  HistoryId predecessor_in_debezium(const HistoryRecord& record) const;
+
   Offset offset_;
   std::vector<Link> links_;
   HistoryId last_before_offset_ = no_history;
   HistoryId last_of_debezium_ = no_history;
-  std::set<HistoryId> statements_of_debezium_;  // it writes a statement again after a restart
+  std::deque<std::pair<HistoryId, Position>> own_tail_;  // our records since then, one for each position
+  std::set<HistoryId> statements_of_debezium_;           // it writes a statement again after a restart
 };
 
 }  // namespace highwater::connect::mysql_source

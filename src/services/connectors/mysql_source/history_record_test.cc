@@ -44,6 +44,20 @@ TEST_CASE("Debezium's GTIDs precede a statement, unless it is of a snapshot") {
   CHECK(select(records, {.position = at(4, "0-1-7")})->numbers == Numbers{1, 2, 4});
 }
 
+TEST_CASE("Debezium continues our records, except one whose statement it has read again") {
+  const std::vector<HistoryRecord> by_gtid{{.position = at(4, "0-1-5"), .is_snapshot = true, .ddl = "a"},
+                                           {.position = at(9, "0-1-6"), .ddl = "b", .previous = 1},
+                                           {.position = at(20, "0-1-7"), .ddl = "c", .previous = 2},
+                                           {.position = at(9, "0-1-6"), .ddl = "c"},
+                                           {.position = at(20, "0-1-7"), .ddl = "d"}};
+  CHECK(select(by_gtid, {.position = at(30, "0-1-8")})->numbers == Numbers{1, 2, 4, 5});
+  const std::vector<HistoryRecord> by_file{{.position = at(4), .is_snapshot = true, .ddl = "a", .previous = no_history},
+                                           {.position = at(9), .ddl = "b", .previous = 1},
+                                           {.position = at(20), .ddl = "c", .previous = 2},
+                                           {.position = at(20), .ddl = "c"}};
+  CHECK(select(by_file, {.position = at(30)})->numbers == Numbers{1, 2, 4});
+}
+
 TEST_CASE("a record keeps the session of its statement") {
   const HistoryRecord record{.prefix = "p",
                              .position = at(7),
