@@ -251,6 +251,9 @@ class Interpreter {
     if (session_.failed) return failure("the server logged ALTER TABLE with an error, so its effect is not known");
     const Entry* old = entry(id);
     if (!old || !old->table) return failure(old ? old->cause : not_in_history(id));
+    // MySQL takes this default from the session's database.
+    if (edit.convert_to == "default")
+      edit.convert_to = database_charset(server_.mariadb ? id.database : session_.database);
     return apply_edit(*old->table, std::move(edit), database_charset(id.database), server_, session_);
   }
 

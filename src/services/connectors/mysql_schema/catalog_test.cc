@@ -123,6 +123,8 @@ TEST_CASE_FIXTURE(MySql, "a column takes the character set that applies when it 
   CHECK(Names{table.columns[0].charset, table.columns[1].charset, table.columns[2].charset} ==
         Names{"cp1251", "greek", "ascii"});
   CHECK(run("ALTER TABLE t CONVERT TO CHARACTER SET utf8mb4").columns[2].charset == "utf8mb4");
+  CHECK(run("ALTER TABLE t RENAME e.t").charset == "utf8mb4");
+  CHECK(run("ALTER TABLE e.t CONVERT TO CHARACTER SET DEFAULT").charset == "latin2");
 }
 
 TEST_CASE_FIXTURE(MySql, "clauses name old columns and positions name new ones") {

@@ -14,6 +14,7 @@ namespace highwater::connect::mysql_schema {
 namespace {
 
 constexpr std::size_t max_labels = 65535;
+constexpr int first_with_inline_references = 90000;  // earlier versions of MySQL ignore the clause
 
 // java.sql.Types
 enum Jdbc : int {
@@ -281,7 +282,7 @@ bool accept_constraint(Tokens& tokens, ColumnDefinition& definition) {
   } else if (tokens.accept("CONSTRAINT")) {
     if (!tokens.at("CHECK|REFERENCES")) definition.constraint = tokens.name();
   } else if (tokens.accept("REFERENCES")) {
-    definition.references = tokens.server().mariadb || tokens.server().version >= 90000;
+    definition.references = tokens.server().mariadb || tokens.server().version >= first_with_inline_references;
     skip_reference(tokens);
   } else {
     return false;

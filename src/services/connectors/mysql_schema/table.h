@@ -112,6 +112,7 @@ struct Index {
   struct Part {
     std::string column = {};  // empty for an expression
     int prefix = 0;           // 0: the whole column
+    bool descending = false;  // in MySQL, where such a part cannot serve a foreign key
 
     bool operator==(const Part&) const = default;
   };

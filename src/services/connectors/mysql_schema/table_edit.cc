@@ -35,7 +35,6 @@ class Editor {
       : old_(old), edit_(std::move(edit)), server_(server), session_(session) {}
 
   Result<Table> run(const std::string& database_charset) {
-    if (edit_.convert_to == "default") edit_.convert_to = database_charset;
     if (edit_.charset == "default") edit_.charset = database_charset;
     table_.id = edit_.new_id.value_or(old_.id);
     table_.charset = !edit_.charset.empty()      ? edit_.charset
@@ -233,7 +232,7 @@ class Editor {
       std::vector<Index::Part> parts;
       for (const Index::Part& part : index.parts) {
         std::string name = part.column.empty() ? "" : new_name(part.column);
-        if (part.column.empty() || !name.empty()) parts.push_back({std::move(name), part.prefix});
+        if (part.column.empty() || !name.empty()) parts.push_back({std::move(name), part.prefix, part.descending});
       }
       // An index ends with its last declared column, even if columns of a period remain in it.
       const auto of_period = [&](const Index::Part& part) {
@@ -267,6 +266,9 @@ class Editor {
   Result<void> add_indexes() {
     for (const TableEdit::NewIndex& added : edit_.indexes) {
       if (added.conditional && index_exists(added)) continue;
+      // Without foreign_key_checks, MariaDB keeps and shows the foreign key of a dropped column.
+      const auto is_gone = [&](const Index::Part& part) { return !table_.find(part.column); };
+      if (added.index.for_foreign_key && std::ranges::any_of(added.index.parts, is_gone)) continue;
       if (table_.indexes.size() == max_indexes) return failure("the table has more than 256 indexes");
       Index& index = table_.indexes.emplace_back(added.index);
       if (added.without_overlaps) {

@@ -295,6 +295,7 @@ void read_index_parts(Tokens& tokens, TableEdit::NewIndex& added) {
       part.prefix = tokens.integer();
       tokens.expect(")");
     }
+    part.descending = tokens.at("DESC") && !tokens.server().mariadb;
     tokens.accept("ASC|DESC");
     added.without_overlaps = tokens.accept("WITHOUT OVERLAPS");
     if (!added.without_overlaps) index.parts.push_back(std::move(part));
