@@ -4,7 +4,10 @@
 #include <cmath>
 #include <cstdlib>
 #include <iterator>
+#include <span>
+#include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "foundation/crypto/base64.h"
 #include "foundation/json/json.h"
@@ -27,10 +30,32 @@ void append_floating(std::string& out, const Value& value) {
   if (!std::isfinite(number)) out += '"';
 }
 
+// What precedes each field's value, such as `,"name":`. For each struct, by the address of its first field.
+using MemberPrefixes = std::unordered_map<const Field*, std::vector<std::string>>;
+
+void append_member_prefix(std::string& out, std::span<const Field> fields, std::size_t index) {
+  if (index > 0) out += ',';
+  append_json_string(out, fields[index].name);
+  out += ':';
+}
+
+void add_member_prefixes(MemberPrefixes& all, const Schema& schema, std::size_t depth) {
+  const auto fields = schema.fields();
+  if (depth > max_depth) return;
+  if (schema.type() == Type::array) add_member_prefixes(all, schema.element(), depth + 1);
+  if (fields.empty() || all.contains(fields.data())) return;
+  std::vector<std::string>& prefixes = all[fields.data()];
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    append_member_prefix(prefixes.emplace_back(), fields, i);
+    add_member_prefixes(all, fields[i].schema, depth + 1);
+  }
+}
+
 class JsonWriter {
  public:
   // Without options, nothing is checked.
-  JsonWriter(std::string& out, const CodecOptions* options) : out_(out), options_(options) {}
+  JsonWriter(std::string& out, const CodecOptions* options, const MemberPrefixes* prefixes = nullptr)
+      : out_(out), options_(options), prefixes_(prefixes) {}
 
   Result<void> write(const Value& value, const Schema& schema, std::size_t depth) {
     if (options_ == nullptr) return write_as_it_is(value, schema, depth);
@@ -87,13 +112,22 @@ class JsonWriter {
     return {};
   }
 
+  const std::string* prefixes_of(std::span<const Field> fields) const {
+    if (prefixes_ == nullptr) return nullptr;
+    const auto found = prefixes_->find(fields.data());
+    return found == prefixes_->end() ? nullptr : found->second.data();
+  }
+
   Result<void> write_struct(const Value& value, const Schema& schema, std::size_t depth) {
     out_ += '{';
     const auto fields = schema.fields();
+    const std::string* prefixes = prefixes_of(fields);
     for (std::size_t i = 0; i < fields.size(); ++i) {
-      if (i > 0) out_ += ',';
-      append_json_string(out_, fields[i].name);
-      out_ += ':';
+      if (prefixes != nullptr) {
+        out_ += prefixes[i];
+      } else {
+        append_member_prefix(out_, fields, i);
+      }
       auto done = write(value[i], fields[i].schema, depth);
       if (!done) return in_field(fields[i].name, std::move(done.error()));
     }
@@ -133,19 +167,23 @@ class JsonWriter {
 
   std::string& out_;
   const CodecOptions* options_;
+  const MemberPrefixes* prefixes_;
 };
 
 class JsonEncoder final : public Encoder {
  public:
-  JsonEncoder(Schema source, CodecOptions options) : source_(std::move(source)), options_(std::move(options)) {}
+  JsonEncoder(Schema source, CodecOptions options) : source_(std::move(source)), options_(std::move(options)) {
+    add_member_prefixes(prefixes_, source_, 0);
+  }
 
   Result<void> encode(const Value& value, std::string& out) const override {
-    return JsonWriter(out, &options_).write(value, source_, 0);
+    return JsonWriter(out, &options_, &prefixes_).write(value, source_, 0);
   }
 
  private:
   Schema source_;
   CodecOptions options_;
+  MemberPrefixes prefixes_;
 };
 
 }  // namespace

@@ -109,7 +109,14 @@ class JsonConverter final : public Converter {
     return &found->second;
   }
 
+  // The cache's key may be an equal schema that was built separately, and comparing with that visits every field.
   const Writer& writer_for(const Schema& schema) {
+    if (last_writer_ == nullptr || schema != last_written_) last_writer_ = &find_writer(schema);
+    last_written_ = schema;
+    return *last_writer_;
+  }
+
+  const Writer& find_writer(const Schema& schema) {
     if (const auto found = writers_.find(schema); found != writers_.end()) return found->second;
     if (writers_.size() >= cache_size_) writers_.clear();
     Writer writer{{}, serde::json_encoder(schema, options_)};
@@ -126,6 +133,8 @@ class JsonConverter final : public Converter {
   std::size_t reader_bytes_ = 0;
   const std::pair<const std::string, Reader>* last_read_ = nullptr;
   std::unordered_map<Schema, Writer, serde::SchemaHash> writers_;
+  Schema last_written_;
+  const Writer* last_writer_ = nullptr;
   std::string text_;
 };
 
