@@ -9,7 +9,7 @@ endforeach()
 # kafka-server-stop looks at every server that runs.
 set_tests_properties(blackbox_scripts PROPERTIES RUN_SERIAL TRUE)
 # ctest starts tests in the order of their COST, so that no long one runs alone at the end.
-foreach(name balance repair connect connect_cluster connectors_http connectors_jdbc connectors_jdbc_mysql connectors_postgres postgres_copy
+foreach(name balance repair connect connect_cluster connectors_http connectors_jdbc connectors_postgres postgres_copy
              console oauth registry
              registry_failures rest sasl silent_nodes sql_server streams transfer)
   set_tests_properties(blackbox_${name} PROPERTIES COST 100)

@@ -1,10 +1,8 @@
-"""The JDBC sink and source against a private MariaDB, or MySQL with HIGHWATER_MYSQL_FLAVOR=mysql."""
+"""The JDBC sink against a private MariaDB or MySQL."""
 
 import base64
-import concurrent.futures
 import json
 import os
-import random
 import shutil
 import struct
 import unittest
@@ -12,11 +10,10 @@ import unittest
 from harness import BINARY
 
 from certificates import RSA, Authority
-from connect_api import offsets, wait_for_states
-from connector_lab import Lab, with_schema, worker_settings
-from mysql import MARIADB, MySql
+from connector_lab import with_schema
+from mysql import MySql
+from mysql_jdbc import JdbcTest
 from postgres import PASSWORD, PROGRAMS, USER, Postgres
-from services import Platform
 
 CONNECT, DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium."
 PLACEHOLDER = "__debezium_unavailable_value"
@@ -40,22 +37,8 @@ def encoded(data):
     return base64.b64encode(data).decode()
 
 
-@unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
-class JdbcMySql(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        # The server is lenient, and is not in UTC.
-        cls.database = cls.enterClassContext(MySql(options=["--sql-mode=", "--default-time-zone=+02:00", "--max-allowed-packet=128K"]))
-        cls.platform = platform = cls.enterClassContext(Platform(BINARY))
-        cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("jdbc") | {"highwater.file.allowed.paths": platform.folder}))
-        cls.database.sql(f"""CREATE USER reader IDENTIFIED BY '{PASSWORD}'; GRANT SELECT ON shop.* TO reader;
-                             CREATE USER writer IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, INSERT, UPDATE, DELETE ON shop.* TO writer""")
-
-    def tearDown(self):
-        self.lab.delete_all()
-        self.assertNotIn(PASSWORD, self.lab.worker.output)
-
-    # -- The sink --
+class Sink(JdbcTest):
+    binary = BINARY
 
     def wait_for_rows(self, query, rows):
         try:
@@ -198,136 +181,6 @@ class JdbcMySql(unittest.TestCase):
         self.lab.wait("the row", lambda: server.rows("SELECT n FROM trusted") == [{"n": 1}])
         self.feed("untrusted", [keyed(1, n=1)], **{"connection.url": tls + stranger.certificate})
         self.assertIn("certificate", self.lab.wait_for_failure("untrusted"))
-
-    # -- The source --
-
-    def poll(self, name, mode, query_string="", **config):
-        self.lab.create(name, {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": mode, "topic.prefix": "q-",
-                               "connection.url": f"jdbc:mysql://127.0.0.1:{self.database.port}/shop?{query_string}", "connection.user": "reader",
-                               "connection.password": PASSWORD, "poll.interval.ms": 50, "errors.retry.delay.max.ms": 100, "db.timezone": "+02:00"} |
-                        ({"timestamp.column.name": "at"} if "timestamp" in mode else {}) | ({} if "query" in config else {"table.whitelist": name}) | config)
-
-    def polled(self, name, count):
-        return [json.loads(record["payload"])["payload"] for record in self.lab.wait_for_records(f"q-{name}", count)]
-
-    def ids(self, name, count):
-        return [row["id"] for row in self.polled(name, count)]
-
-    def test_rows_have_confluents_schema_and_offset(self):
-        self.database.sql("""CREATE TABLE typed (id tinyint AUTO_INCREMENT PRIMARY KEY, at datetime(6) NOT NULL, ip int unsigned, flag tinyint(1), f float, n decimal(6, 2),
-                                                 ts timestamp NULL, day date, zero datetime NOT NULL, y year, t time(3), b bit(12), raw varbinary(3), j json, e set('x', 'y'),
-                                                 word varchar(3) CHARACTER SET latin1 COLLATE latin1_bin);
-                             INSERT INTO typed VALUES (1, '1970-01-01 02:00:01.002003', 3707109316, 2, 1.2345678, 1.5, '1970-01-01 02:00:05', '1855-10-11', 0, 1971,
-                                                       '00:00:01.5', 2049, X'ff00', '[1]', 'x,y', 'é')""")
-        self.poll("typed", "timestamp+incrementing", "zeroDateTimeBehavior=convertToNull")
-        event = json.loads(self.lab.wait_for_records("q-typed", 1)[0]["payload"])
-        self.assertEqual(event["payload"], {"id": 1, "at": 1002, "ip": 3707109316, "flag": 2, "f": 1.2345678, "n": "AJY=", "ts": 5000, "day": -41720, "zero": None,
-                                            "y": 365, "t": 1500, "b": 2049, "raw": "/wA=", "j": "[1]", "e": "x,y", "word": "é"})
-        fields = event["schema"]["fields"]
-        self.assertEqual(([field["type"] for field in fields[:5]], fields[5]["parameters"]),
-                         (["int8", "int64", "int64", "int8", "float"], {"scale": "2", "connect.decimal.precision": "6"}))
-        stored = self.lab.wait("the offset", lambda: self.lab.worker.get("/connectors/typed/offsets").json()["offsets"])
-        self.assertEqual(stored, [{"partition": {"protocol": "1", "table": "shop.typed"}, "offset": {"timestamp": 1002, "timestamp_nanos": 2003000, "incrementing": 1}}])
-        self.poll("some", "bulk", **{"query": "SELECT f, b FROM typed", "topic.prefix": "q-some", "poll.interval.ms": 600_000})
-        self.assertEqual(self.polled("some", 1), [{"f": 1.2345678, "b": 2049}])
-        self.poll("zeros", "bulk", **{"query": "SELECT zero FROM typed", "topic.prefix": "q-zeros"})
-        self.assertIn("zeroDateTimeBehavior", self.lab.wait_for_failure("zeros"))
-
-    def poll_in_each_mode(self, table, **config):
-        """Returns the names of the topics."""
-        self.database.sql(f"CREATE TABLE {table} (id int AUTO_INCREMENT PRIMARY KEY, at timestamp(2) NOT NULL DEFAULT now(2), n int)")
-        for number, mode in enumerate(("incrementing", "timestamp", "timestamp+incrementing")):
-            source = {"query": f"SELECT * FROM {table} -- all", "topic.prefix": f"q-2{table}", "incrementing.column.name": "id"} if number == 2 else {}
-            self.poll(f"{number}{table}", mode, **(source or {"table.whitelist": table, "topic.prefix": f"q-{number}"}), **config)
-        return [f"{number}{table}" for number in range(3)]
-
-    def test_an_uncommitted_row_holds_back_later_ones_for_a_user_with_only_select(self):
-        names = self.poll_in_each_mode("late", **{"highwater.open.transaction.wait.ms": 0})
-        with self.database.transaction("INSERT INTO late () VALUES ()"):
-            self.database.sql("INSERT INTO late () VALUES ()")
-            for name in names:
-                self.lab.wait_for_trouble(name, "wait for the end of a transaction")
-        self.assertEqual([sorted(self.ids(name, 2)) for name in names], [[1, 2]] * 3)
-
-    def test_an_update_that_waited_for_a_lock_is_read(self):
-        self.database.sql("CREATE TABLE locked (id int PRIMARY KEY, at datetime(6) NOT NULL); INSERT INTO locked VALUES (1, 0), (2, '2020-01-01')")
-        config = {"table.whitelist": "locked", "query_string": "zeroDateTimeBehavior=round"}
-        self.poll("blind", "timestamp", **config)
-        self.poll("seeing", "timestamp", **config, **{"topic.prefix": "q-seen-", "connection.user": USER, "highwater.open.transaction.wait.ms": 0})
-        with concurrent.futures.ThreadPoolExecutor() as pool, self.database.transaction("SELECT * FROM locked WHERE id = 1 FOR UPDATE"):
-            self.assertEqual([self.ids(name, 2) for name in ("locked", "seen-locked")], [[1, 2]] * 2)
-            pool.submit(self.database.sql, "UPDATE locked SET at = now(6) WHERE id = 1")
-            self.lab.wait("the update", lambda: self.database.sql("SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE locked%'"))
-            self.database.sql("INSERT INTO locked VALUES (3, now(6))")
-            self.ids("locked", 3)
-        self.assertEqual([self.ids(name, 4) for name in ("locked", "seen-locked")], [[1, 2, 3, 1], [1, 2, 1, 3]])
-
-    def test_concurrent_writers_lose_and_repeat_no_row_in_any_mode(self):
-        names = self.poll_in_each_mode("raced", **{"batch.max.rows": 2})
-
-        def write(seed):
-            chance = random.Random(seed)
-            with self.database.session() as session:
-                for _ in range(25):
-                    session.sql(f"BEGIN; INSERT INTO raced (n) VALUES (SLEEP({chance.random() / 50})); DO SLEEP({chance.random() / 25}); "
-                                f"{'ROLLBACK' if chance.random() < 0.1 else 'COMMIT'}")
-
-        with concurrent.futures.ThreadPoolExecutor(6) as pool:
-            list(pool.map(write, range(6)))
-        expected = [number for number, in self.database.sql("SELECT id FROM raced ORDER BY id")]
-        self.assertEqual([sorted(self.ids(name, len(expected))) for name in names], [expected] * 3)
-
-    def test_rows_of_one_timestamp_survive_a_limit(self):
-        self.database.sql("CREATE TABLE tied (id int, at datetime NOT NULL); INSERT INTO tied VALUES " + ",".join(f"({n}, '2020-01-0{1 + n // 10}')" for n in range(40)))
-        self.poll("tied", "timestamp", **{"batch.max.rows": 3, "query.suffix": "LIMIT 14"})
-        self.poll("computed", "timestamp", **{"query": "SELECT *, uuid() AS new FROM tied", "topic.prefix": "q-computed"})
-        self.assertEqual([sorted(self.ids(name, 40)) for name in ("tied", "computed")], [list(range(40))] * 2)
-
-    def test_a_table_that_is_refilled_fails_the_source_and_one_that_is_rebuilt_does_not(self):
-        refill = "TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('w'), ('x'), ('y'), ('z')"
-        cases = {"refilled": (refill, {}, "its first and last rows are others"),
-                 "renewed": (refill, {"connection.user": USER, "query": "SELECT id FROM renewed", "topic.prefix": "q-renewed", "incrementing.column.name": "id"},
-                             "the table is new"),
-                 "shortened": ("TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('a')", {}, "its next id is 2"),
-                 "rebuilt": ("ALTER TABLE {0} ADD w int FIRST, FORCE; DELETE FROM {0} WHERE id = 3; INSERT INTO {0} (v) VALUES ('d')", {"connection.user": USER}, None)}
-        for name, (_, config, _) in cases.items():
-            self.database.sql(f"CREATE TABLE {name} (id int AUTO_INCREMENT PRIMARY KEY, v text); INSERT INTO {name} (v) VALUES ('a'), ('b'), ('c')")
-            self.poll(name, "incrementing", **config)
-        for name in cases:
-            self.lab.wait("the offset", lambda name=name: offsets(self.lab.worker, name))
-            self.lab.worker.put(f"/connectors/{name}/stop")
-        for name, (change, _, words) in reversed(cases.items()):
-            wait_for_states(self.lab.worker, name, "STOPPED")
-            self.database.sql(change.format(name))
-            self.lab.worker.put(f"/connectors/{name}/resume")
-            if words:
-                self.assertIn(f"the offset is 3, but {words}", self.lab.wait_for_failure(name))
-            else:
-                self.assertEqual(self.ids(name, 4), [1, 2, 3, 4])
-
-    def test_a_table_of_another_database_is_read_only_if_it_is_named(self):
-        self.database.sql("CREATE DATABASE far; CREATE TABLE far.twin AS SELECT 1 AS id; CREATE TABLE far.lone AS SELECT 2 AS id; CREATE TABLE twin AS SELECT 3 AS id")
-        self.poll("twin", "bulk", **{"table.whitelist": "twin,far.lone", "connection.user": USER, "poll.interval.ms": 600_000})
-        self.assertEqual([self.ids("twin", 1), self.ids("lone", 1)], [[3], [2]])
-
-    def test_a_shifted_offset_of_confluents_is_refused(self):
-        self.database.sql("CREATE TABLE moved (id int, at timestamp NOT NULL); INSERT INTO moved VALUES (1, '2020-01-01 02:00:00'), (2, '2020-01-01 03:00:00')")
-        self.poll("moved", "timestamp", **{"db.timezone": "UTC", "table.whitelist": "none"})
-        self.lab.worker.put("/connectors/moved/stop")
-        change = {"offsets": [{"partition": {"protocol": "1", "table": "shop.moved"}, "offset": {"timestamp": 1577844000000}}]}
-        self.assertEqual(self.lab.worker.request("PATCH", "/connectors/moved/offsets", change).status, 200)
-        self.poll("moved", "timestamp", **{"db.timezone": "UTC"})
-        self.lab.worker.put("/connectors/moved/resume")
-        self.assertIn("subtract 7200000", self.lab.wait_for_failure("moved"))
-
-    def test_a_result_is_not_held_in_memory(self):
-        self.database.sql("CREATE TABLE fifty (n int); INSERT INTO fifty VALUES " + ",".join(f"({n})" for n in range(50)))
-        self.poll("huge", "bulk", **{"query": "SELECT a.n * 50 + b.n AS id, repeat('x', 100000) AS body FROM fifty a, fifty b", "topic.prefix": "q-huge",
-                                     "poll.interval.ms": 600_000, "transforms": "id", "transforms.id.include": "id",
-                                     "transforms.id.type": "org.apache.kafka.connect.transforms.ReplaceField$Value"})
-        self.assertEqual(sorted(self.ids("huge", 2500)), list(range(2500)))
-        with open(f"/proc/{self.lab.worker.process.pid}/status", encoding="ascii") as status:
-            self.assertLess(next(int(line.split()[1]) for line in status if line.startswith("VmHWM")), 200_000)
 
 
 if __name__ == "__main__":
