@@ -54,6 +54,10 @@ class Connection(unittest.TestCase):
         os.chmod(identity, 0o644)
         database = self.enterContext(MySql(gtids=True, options=[f"--ssl-ca={authority.certificate}", f"--ssl-cert={identity}", f"--ssl-key={identity}"]))
         database.sql(f"CREATE USER certified IDENTIFIED BY '{PASSWORD}' REQUIRE X509; GRANT SELECT ON shop.* TO certified")
+        if database.is_mariadb:
+            database.sql("INSTALL SONAME 'auth_ed25519'")
+        login = f"VIA ed25519 USING PASSWORD('{PASSWORD}')" if database.is_mariadb else f"WITH caching_sha2_password BY '{PASSWORD}'"
+        database.sql(f"CREATE USER modern IDENTIFIED {login}; GRANT SELECT ON shop.* TO modern")
         plain, stalling = Greeter(0), Greeter(TLS_CAPABILITY)
         variables = {"FLAVOR": FLAVOR, "PORT": database.port, "PID": database.server.process.pid, "PLAIN_PORT": plain.port, "STALLING_PORT": stalling.port,
                      "CA": authority.certificate, "OTHER_CA": other.certificate, "IDENTITY": authority.issue("/CN=client")}

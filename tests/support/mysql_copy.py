@@ -182,7 +182,8 @@ class MySqlOracle(Oracle):
 
     def kill(self, victim):
         """Meanwhile an XA transaction is prepared."""
-        self.change((prepared := self.prepare(self.tables[2].insert(2000 + self.prepared)))[1])
+        name, sql = self.prepare(self.tables[2].insert(2000 + self.prepared))
+        self.change(sql)
         if victim == "sessions":
             self.database.kill_sessions()
         elif victim == "failover":
@@ -194,7 +195,7 @@ class MySqlOracle(Oracle):
             if victim == "worker":
                 process.wait_ready()
         until(PATIENCE, "the prepared transaction", lambda: self.database.sql("XA RECOVER"))
-        self.change(f"XA COMMIT {prepared[0]}")
+        self.change(f"XA COMMIT {name}")
 
     def fail_over(self):
         """A new replica, whose files and positions differ, takes the server's port."""

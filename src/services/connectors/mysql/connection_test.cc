@@ -179,6 +179,15 @@ TEST_SUITE("server" * doctest::skip(variable("PORT").empty())) {
     check_error(Connection::open(settings, context), is_fatal, "TLS");
   }
 
+  TEST_CASE("the first login of an account with a newer plug-in works without TLS") {
+    const TestContext context;
+    Settings settings = settings_of(TlsMode::disabled);
+    settings.user = "modern";
+    must(Connection::open(settings, context));
+    settings.password = "wrong";
+    check_error(Connection::open(settings, context), is_fatal, "Access denied");
+  }
+
   TEST_CASE("a server without TLS is refused, and one that stalls its handshake is given up") {
     const TestContext context;
     for (const TlsMode mode : {TlsMode::required, TlsMode::verify_ca, TlsMode::verify_identity})

@@ -265,7 +265,7 @@ bool Connection::Session::is_server_working() const {
                           "'Receiving from client')",
                           mysql_thread_id(handle)));
   if (!work || work->size() == 0) return false;
-  context_->log().warn("MySQL has sent nothing for {} ms, but is working; its state is \"{}\"",
+  context_->log().warn("{} has sent nothing for {} ms, but is working; its state is \"{}\"", product(),
                        settings.silence_limit.count(), printable(work->text(0, 0)));
   return true;
 }
@@ -290,7 +290,7 @@ TaskResult<std::size_t> Connection::Session::receive(std::span<char> space) {
 }
 
 std::unexpected<TaskError> Connection::Session::silence_error() const {
-  return retriable(fmt::format("MySQL at {}:{} has not responded for {} ms", settings.host, settings.port,
+  return retriable(fmt::format("{} at {}:{} has not responded for {} ms", product(), settings.host, settings.port,
                                settings.silence_limit.count()));
 }
 
@@ -308,9 +308,10 @@ std::unexpected<TaskError> Connection::Session::server_error(unsigned code, std:
   constexpr std::size_t max_bytes = 700;
   last_code = code;
   last_state = state;
-  std::string text = fmt::format("{}: {} (error {}, SQLSTATE {})", server.is_mariadb() ? "MariaDB" : "MySQL",
-                                 printable(message.substr(0, max_bytes)), code, printable(state));
-  return may_pass(code, message) ? retriable(std::move(text)) : fatal(std::move(text));
+  std::string text = fmt::format("{}: {} (error {}, SQLSTATE {})", product(), printable(message.substr(0, max_bytes)),
+                                 code, printable(state));
+  const bool is_broken = is_logged_in_ && code == CR_SSL_CONNECTION_ERROR;
+  return is_broken || may_pass(code, message) ? retriable(std::move(text)) : fatal(std::move(text));
 }
 
 }  // namespace highwater::connect::mysql

@@ -72,6 +72,7 @@ class Connection::Session {
   void prepare_socket();
   TaskResult<> await(int socket, short events);
   bool is_server_working() const;
+  const char* product() const { return server.is_mariadb() ? "MariaDB" : "MySQL"; }
 
   static thread_local Session* active_;
 
