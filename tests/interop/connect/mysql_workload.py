@@ -95,7 +95,8 @@ VARIANTS = {
     "third": (r"shop\.(numbers|strings|orders|keyless|zz_marks)", {
         "decimal.handling.mode": "double", "binary.handling.mode": "hex", "include.schema.changes": "false", "message.key.columns": "shop.keyless:n",
         "column.mask.with.3.chars": "shop.orders.item", "column.truncate.to.2.chars": "shop.strings.text_", "column.exclude.list": r"shop\.strings\..*blob_"}),
-}
+} | {mode: (rf"shop\.(late_)?({tables}|zeros|defaults|zz_marks)", {"time.precision.mode": mode, "include.schema.changes": "false"})
+     for mode, tables in {"isostring": "orders", "microseconds": "times", "nanoseconds": "spans"}.items()}
 
 
 def column_name(definition):

@@ -58,7 +58,7 @@ Keys capture_keys() {
       {"include.schema.comments", boolean, "false", "Include the comments of tables and columns."},
       {"include.query", boolean, "false", "Include the statement of a change, if the server logs it."},
       {"time.precision.mode", string, "adaptive_time_microseconds", "The types of times.",
-       "adaptive_time_microseconds,connect"},
+       "adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
       {"bigint.unsigned.handling.mode", string, "long", "The type of BIGINT UNSIGNED.", "long,precise"},
       {"enable.time.adjuster", boolean, "true", "Read years of two digits as 1970 to 2069."},
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},

@@ -70,6 +70,12 @@ std::string read_history_topic(Config& config) {
   return topic;
 }
 
+mysql_types::TypeOptions::Times read_times(const std::string& mode) {
+  using enum mysql_types::TypeOptions::Times;
+  if (mode == "isostring") return isostring;
+  return mode == "microseconds" ? microseconds : mode == "nanoseconds" ? nanoseconds : by_modes;
+}
+
 mysql_types::TypeOptions::Booleans read_booleans(Config& config) {
   using enum mysql_types::TypeOptions::Booleans;
   const std::string& converters = config.text("converters");
@@ -108,6 +114,7 @@ Options::Options(Config& config, std::string_view connector)
       writes_schema_changes(config.flag("include.schema.changes")),
       includes_query(config.flag("include.query")),
       types{.modes = type_modes,
+            .times = read_times(config.text("time.precision.mode")),
             .has_precise_unsigned_bigint = config.text("bigint.unsigned.handling.mode") == "precise",
             .adjusts_years = config.flag("enable.time.adjuster"),
             .includes_comments = config.flag("include.schema.comments"),

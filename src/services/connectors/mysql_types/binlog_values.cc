@@ -10,14 +10,13 @@
 
 #include "foundation/base/try.h"
 #include "services/connectors/mysql_types/column_type.h"
+#include "services/connectors/mysql_types/timestamp_text.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::mysql_types {
 namespace {
 
 using mysql_schema::DataType;
-
-constexpr std::int64_t us_per_day = datetime::ms_per_day * 1000;
 
 bool is_zero(mysql_binlog::Date date) { return date.year == 0 || date.month == 0 || date.day == 0; }
 
@@ -27,26 +26,6 @@ Result<std::int64_t> days_of(mysql_binlog::Date date, const TypeOptions& options
   if (date.month > 12 || (date.day > 28 && datetime::civil_from_days(days).day != date.day))
     return failure("the date does not exist; correct it, and remove ALLOW_INVALID_DATES from sql_mode");
   return days;
-}
-
-// 2024-02-29T13:25:01.500Z
-Value zoned_timestamp(std::int64_t microseconds, int digits) {
-  const datetime::CivilDate date = datetime::civil_from_days(microseconds / us_per_day);
-  const std::int64_t seconds = microseconds % us_per_day / 1'000'000;
-  char text[] = "0000-00-00T00:00:00.000000Z";
-  const auto put = [&](std::size_t last, std::int64_t number) {
-    for (; number > 0; number /= 10) text[last--] = static_cast<char>('0' + (number % 10));
-  };
-  put(3, date.year % 10'000);
-  put(6, date.month);
-  put(9, date.day);
-  put(12, seconds / 3600);
-  put(15, seconds / 60 % 60);
-  put(18, seconds % 60);
-  put(25, microseconds % 1'000'000);
-  const std::size_t end = digits > 0 ? 20 + static_cast<std::size_t>(std::min(digits, 6)) : 19;
-  text[end] = 'Z';
-  return Value::string({text, end + 1});
 }
 
 std::string zero_padded(std::string_view bytes, std::size_t size) {
@@ -140,22 +119,35 @@ Result<Value> ColumnType::convert(const mysql_binlog::Decimal& number) const {
   return decimal_from_text(text);
 }
 
-Result<Value> ColumnType::convert(mysql_binlog::Date date) const {
-  if (is_zero(date)) return column_.nullable ? Value() : Value::integer(schema_.type(), 0);
-  HW_ASSIGN(const std::int64_t days, days_of(date, options_));
-  return Value::integer(schema_.type(), days);
-}
+Result<Value> ColumnType::convert(mysql_binlog::Date date) const { return convert(mysql_binlog::DateTime{date, 0}); }
 
 Result<Value> ColumnType::convert(mysql_binlog::Time time) const {
-  if (unit_us_ != 1 && (time.microseconds < 0 || time.microseconds > us_per_day))
-    return failure("the time is not between 00:00 and 24:00; set time.precision.mode=adaptive_time_microseconds");
-  return Value::integer(schema_.type(), time.microseconds / unit_us_);
+  const bool is_text = schema_.type() == Type::string;
+  if ((is_text || unit_us_ != 1) && (time.microseconds < 0 || time.microseconds > us_per_day - (is_text ? 1 : 0)))
+    return failure("the value is no time of day; set time.precision.mode=adaptive_time_microseconds");
+  return time_value(time.microseconds);
 }
 
 Result<Value> ColumnType::convert(mysql_binlog::DateTime time) const {
-  if (is_zero(time.date)) return convert(time.date);
+  if (is_zero(time.date)) return column_.nullable ? Value() : time_value(0);
   HW_ASSIGN(const std::int64_t days, days_of(time.date, options_));
-  return Value::integer(schema_.type(), datetime::floor_div((days * us_per_day) + time.microseconds, unit_us_));
+  return time_value((days * us_per_day) + time.microseconds);
+}
+
+// Of a DATE, TIME or DATETIME.
+Result<Value> ColumnType::time_value(std::int64_t microseconds) const {
+  const DataType type = column_.type;
+  if (options_.times == TypeOptions::Times::isostring) {
+    const Value whole = without_trailing_zeros(zoned_timestamp(microseconds, 6));
+    if (type == DataType::date) return Value::string(std::string(whole.as_string().substr(0, 10)) + 'Z');
+    return type == DataType::time ? Value::string(whole.as_string().substr(11)) : whole;
+  }
+  if (type == DataType::date || options_.times != TypeOptions::Times::nanoseconds)
+    return Value::integer(schema_.type(),
+                          datetime::floor_div(microseconds, type == DataType::date ? us_per_day : unit_us_));
+  if (std::int64_t nanoseconds = 0; !__builtin_mul_overflow(microseconds, 1000, &nanoseconds))
+    return Value::int64(nanoseconds);
+  return failure("nanoseconds reach only from 1677 to 2262; set time.precision.mode=microseconds");
 }
 
 Result<Value> ColumnType::convert(mysql_binlog::Timestamp time) const {

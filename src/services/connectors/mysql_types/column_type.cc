@@ -170,10 +170,6 @@ Result<ColumnType> ColumnType::make(const Column& column, const TypeOptions& opt
 
 Schema ColumnType::required_schema() {
   const capture::TypeModes& modes = options_.modes;
-  const auto with_unit = [&](const capture::TimeSchema& time) {
-    unit_us_ = time.unit_us;
-    return time.schema;
-  };
   switch (column_.type) {
     case DataType::tinyint:
       return is_boolean(column_, options_.booleans) ? Type::boolean : Type::int16;
@@ -194,11 +190,9 @@ Schema ColumnType::required_schema() {
     case DataType::bit:
       return column_.length > 1 ? capture::bits_schema(*column_.length) : Type::boolean;
     case DataType::date:
-      return capture::date_schema(modes.time);
     case DataType::time:
-      return with_unit(capture::time_schema(modes.time, column_.length.value_or(0)));
     case DataType::datetime:
-      return with_unit(capture::timestamp_schema(modes.time, column_.length.value_or(0)));
+      return temporal_schema();
     case DataType::timestamp:
       return semantic_schema(Type::string, "time.ZonedTimestamp");
     case DataType::year:
@@ -226,6 +220,20 @@ Schema ColumnType::required_schema() {
       break;
   }
   return column_.type_name == "JSON" ? semantic_schema(Type::string, "data.Json") : Type::string;
+}
+
+Schema ColumnType::temporal_schema() {
+  using enum TypeOptions::Times;
+  const bool is_time = column_.type == DataType::time;
+  const std::string noun = column_.type == DataType::date ? "Date" : is_time ? "Time" : "Timestamp";
+  if (options_.times == isostring) return semantic_schema(Type::string, "time.Iso" + noun);
+  if (column_.type == DataType::date) return capture::date_schema(options_.modes.time);
+  if (options_.times != by_modes)
+    return semantic_schema(Type::int64, (options_.times == microseconds ? "time.Micro" : "time.Nano") + noun);
+  const auto time =
+      (is_time ? capture::time_schema : capture::timestamp_schema)(options_.modes.time, column_.length.value_or(0));
+  unit_us_ = time.unit_us;
+  return time.schema;
 }
 
 Schema ColumnType::schema_with_source_type() const {

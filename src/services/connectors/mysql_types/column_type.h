@@ -28,8 +28,11 @@ inline constexpr std::string_view session_settings =
 
 struct TypeOptions {
   enum class Booleans : std::uint8_t { none, tinyint_1, every_tinyint };
+  // The further values of time.precision.mode, which take precedence over `modes`.
+  enum class Times : std::uint8_t { by_modes, isostring, microseconds, nanoseconds };
 
   capture::TypeModes modes = {.time = capture::TimeMode::adaptive_time_microseconds};
+  Times times = Times::by_modes;
   bool has_precise_unsigned_bigint = false;  // bigint.unsigned.handling.mode=precise
   bool adjusts_years = true;                 // enable.time.adjuster
   bool includes_comments = false;            // include.schema.comments
@@ -75,6 +78,7 @@ class ColumnType {
   ColumnType() = default;
 
   Schema required_schema();
+  Schema temporal_schema();
   Result<Value> default_value() const;
   Result<Value> default_number() const;
 
@@ -97,6 +101,7 @@ class ColumnType {
   Result<Value> convert(mysql_binlog::Geometry geometry) const;
   Result<Value> convert(mysql_binlog::Vector vector) const;
 
+  Result<Value> time_value(std::int64_t microseconds) const;
   Result<Value> decimal_from_text(std::string_view text) const;
   Result<Value> temporal_from_text(std::string_view text) const;
   Result<std::uint64_t> label_number(std::string_view text) const;

@@ -92,6 +92,18 @@ TEST_CASE("times have the unit of their schema") {
   CHECK(error_of(coarse.from_text("-00:00:01")).contains("time.precision.mode"));
 }
 
+TEST_CASE("a time fails in a mode that cannot hold it") {
+  using enum TypeOptions::Times;
+  const binlog::DateTime early{{1000, 1, 2}, 500'000};
+  CHECK(both("datetime(3)", "1000-01-02 00:00:00.500", early, {.times = isostring}) ==
+        Value::string("1000-01-02T00:00:00.5Z"));
+  CHECK(both("date", "1000-01-02", early.date, {.times = isostring}) == Value::string("1000-01-02Z"));
+  CHECK(both("time", "00:00:10", binlog::Time{10'000'000}, {.times = isostring}) == Value::string("00:00:10Z"));
+  CHECK(!type_of("time", {.times = isostring}).from_text("24:00:00"));
+  CHECK(both("time", "-00:00:01", binlog::Time{-1'000'000}, {.times = nanoseconds}) == Value::int64(-1'000'000'000));
+  CHECK(error_of(type_of("datetime", {.times = nanoseconds}).from_binlog(early)).contains("1677"));
+}
+
 TEST_CASE("bytes, bits and addresses get back their trailing zeros") {
   CHECK(both("binary(3)", "a\0\0"sv, binlog::String{"a"}) == Value::bytes("a\0\0"sv));
   CHECK(both("binary(2)", "a\0"sv, binlog::String{"a"}, {.modes = {.binary = capture::BinaryMode::hex}}) ==

@@ -5,6 +5,7 @@
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
 #include "services/connectors/mysql_types/column_type.h"
+#include "services/connectors/mysql_types/timestamp_text.h"
 #include "services/datetime/calendar.h"
 
 namespace highwater::connect::mysql_types {
@@ -60,15 +61,6 @@ std::optional<std::uint64_t> parse_bits(std::string_view bytes) {
   std::uint64_t bits = 0;
   for (const char byte : bytes) bits = bits << 8 | static_cast<std::uint8_t>(byte);
   return bytes.size() <= sizeof bits ? std::optional(bits) : std::nullopt;
-}
-
-// From ...:01.500Z to ...:01.5Z, and from ...:01.000Z to ...:01Z.
-Value without_trailing_zeros(const Value& timestamp) {
-  std::string_view text = timestamp.as_string();
-  if (!text.contains('.') || !text.ends_with("0Z")) return timestamp;
-  text = text.substr(0, text.find_last_not_of("0Z") + 1);
-  if (text.ends_with('.')) text.remove_suffix(1);
-  return Value::string(std::string(text) + 'Z');
 }
 
 std::string hex_literal(std::string_view bytes) {
@@ -168,7 +160,7 @@ Result<Value> ColumnType::temporal_from_text(std::string_view text) const {
   if (column_.type == DataType::date) return convert(time->date);
   if (column_.type == DataType::datetime) return convert(*time);
   const std::int64_t days = datetime::days_from_civil({time->date.year, time->date.month, time->date.day});
-  return convert(mysql_binlog::Timestamp{(days * datetime::ms_per_day * 1000) + time->microseconds});
+  return convert(mysql_binlog::Timestamp{(days * us_per_day) + time->microseconds});
 }
 
 // The server sorts ENUM and SET by these numbers, but compares them with a text as texts.
