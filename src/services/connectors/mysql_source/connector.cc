@@ -1,6 +1,4 @@
 // The keys of Debezium's MySQL and MariaDB connectors, from release 0.9 to 3.3.
-#include <algorithm>
-
 #include "foundation/base/try.h"
 #include "services/connectors/capture/keys.h"
 #include "services/connectors/mysql_source/options.h"
@@ -55,7 +53,7 @@ Keys capture_keys() {
       {"schema.history.internal.skip.unparseable.ddl", boolean, "false",
        "Skip a statement whose tables cannot be read."},
       {"include.schema.changes", boolean, "true", "Write schema changes to the topic PREFIX."},
-      {"include.schema.comments", boolean, "false", "Include the comments of tables and columns."},
+      {"include.schema.comments", boolean, unset, "Include the comments of tables and columns."},
       {"include.query", boolean, "false", "Include the statement of a change, if the server logs it."},
       {"time.precision.mode", string, "adaptive_time_microseconds", "The types of times.",
        "adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
@@ -185,8 +183,6 @@ void add_mysql_source_connectors(std::vector<ConnectorClass>& classes) {
   type.name = "io.debezium.connector.mariadb.MariaDbConnector";
   type.task_class = "io.debezium.connector.mariadb.MariaDbConnectorTask";
   type.keys = binlog_source_keys("disable");
-  // Debezium's MariaDB connector includes comments without being asked.
-  std::ranges::find(type.keys, "include.schema.comments", &ConfigKey::name)->default_value = "true";
   type.start_source = [](const Config& config, SourceContext& context) {
     return mysql_source::start_source(config, context, "mariadb");
   };

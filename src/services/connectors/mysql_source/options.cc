@@ -117,7 +117,10 @@ Options::Options(Config& config, std::string_view connector)
             .times = read_times(config.text("time.precision.mode")),
             .has_precise_unsigned_bigint = config.text("bigint.unsigned.handling.mode") == "precise",
             .adjusts_years = config.flag("enable.time.adjuster"),
-            .includes_comments = config.flag("include.schema.comments"),
+            // Debezium's MariaDB connector includes them whenever it writes schema changes.
+            .includes_comments = config.has("include.schema.comments")
+                                     ? config.flag("include.schema.comments")
+                                     : connector == "mariadb" && writes_schema_changes,
             .booleans = read_booleans(config)},
       boolean_columns(config, "boolean.selector") {
   if (snapshot_mode == "schema_only_recovery") snapshot_mode = "recovery";
