@@ -198,6 +198,10 @@ void validate_sink(Config& config) {
   validate_catalog(config);
   validate_tables(config);
   validate_properties(config);
+  if (config.flag("iceberg.tables.evolve-schema-enabled") &&
+      config.text("highwater.iceberg.unknown.fields") == "ignore")
+    config.reject("highwater.iceberg.unknown.fields",
+                  "with iceberg.tables.evolve-schema-enabled, each field gets a column");
 }
 
 Result<void> check_table_name(std::string_view name) {

@@ -115,7 +115,8 @@ class IcebergSink final : public SinkTask {
   }
 
   TaskResult<> route_by_list(const Record& record) {
-    const auto route = text_of_field(record.value.value, record.value.schema, route_field_);
+    const auto route =
+        route_field_.empty() ? std::nullopt : text_of_field(record.value.value, record.value.schema, route_field_);
     bool is_routed = false;
     for (auto& [name, writer] : writers_) {
       if (!route_field_.empty()) {

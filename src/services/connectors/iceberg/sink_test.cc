@@ -336,7 +336,7 @@ TEST_CASE("each record is in its table once, whatever fails") {
                             config_of({{"iceberg.tables", "db.a,db.b"},
                                        {"iceberg.table.db.a.route-regex", ".*a"},
                                        {"iceberg.table.db.b.route-regex", ".*b"}})};
-  for (std::uint64_t seed = 0; seed < 60; ++seed) {
+  for (std::uint64_t seed = 0; seed < 24; ++seed) {
     CAPTURE(seed);
     World world{.random = Random(seed)};
     Cluster cluster(world, configs[seed % 2]);

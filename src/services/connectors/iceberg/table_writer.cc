@@ -14,7 +14,7 @@ namespace {
 constexpr int attempts_at_once = 10;
 constexpr std::size_t max_fitting_schemas = 64;
 
-// The errors of a schema that the sink could not write.
+// Fails unless a file with the schema can hold the record.
 Result<void> check_schema(const TableSchema& schema, const RowOptions& options, const TypedValue& value) {
   if (const auto parquet = serde::parquet::FileSchema::create(to_parquet(schema.root)); !parquet)
     return failure(parquet.error().text);
@@ -119,8 +119,10 @@ void TableWriter::add_cursors(const StoredOffsets& offsets) {
           cursors_[topic].try_emplace(index, Cursor{.base = at.next, .next = at.next, .timestamp = at.timestamp});
       if (!is_added || at.next >= at.highest) continue;
       task_.context.log().warn(
-          "The table {} was rolled back; appending offsets {} to {} of topic {}, partition {} again", options_.name,
-          at.next, at.highest - 1, topic.name, index);
+          "The table {} was rolled back; appending offsets {} to {} of topic {}, partition {} again. To keep "
+          "them out, remove the table property {}",
+          options_.name, at.next, at.highest - 1, topic.name, index,
+          StoredOffsets::property_key(task_.context.connector_name(), options_.branch));
       task_.context.read_again(partition, {topic.id, at.next});
       cursor->second.ignored_batch = task_.batch;
     }
@@ -207,11 +209,12 @@ TableWriter::Verdict TableWriter::to_row(const TypedValue& value) {
   for (int attempt = 0; attempt < attempts_at_once; ++attempt) {
     Result<Value> row = converter_->convert(value);
     if (options_.evolves && (!row || (value.schema && std::ranges::count(fitting_schemas_, value.schema) == 0))) {
-      HW_ASSIGN(const bool has_changed, evolve_schema(value));
-      if (has_changed) continue;
+      HW_ASSIGN(const Result<bool> has_changed, evolve_schema(value));
+      if (!has_changed) row = std::unexpected(has_changed.error());
+      if (has_changed.value_or(false)) continue;
     }
     // Someone may have changed the schema.
-    if (row || (loaded_in_batch_ == task_.batch && !has_newer_schema_)) return row;
+    if (row || (loaded_in_batch_ == task_.batch && !has_newer_schema_)) return Verdict(std::in_place, std::move(row));
     if (has_newer_schema_) HW_TRY(commit());
     mark_outdated();
     HW_TRY(refresh());
@@ -219,17 +222,18 @@ TableWriter::Verdict TableWriter::to_row(const TypedValue& value) {
   return repeatable(fmt::format("Other writers keep changing the schema of the table {}", options_.name));
 }
 
-// Returns true if the table was loaded again.
-TaskResult<bool> TableWriter::evolve_schema(const TypedValue& value) {
+// Returns whether the table was loaded again, or why it cannot evolve for this record.
+TaskResult<Result<bool>> TableWriter::evolve_schema(const TypedValue& value) {
   TableSchema schema = layout_->schema;
   evolve(schema, value, options_.rows);
   if (schema.root == layout_->schema.root) {
     if (fitting_schemas_.size() == max_fitting_schemas) fitting_schemas_.clear();
     if (value.schema) fitting_schemas_.push_back(value.schema);
-    return false;
+    return Result<bool>(false);
   }
   // A record that does not fit anyway must not change the table.
-  if (!RowConverter(schema.root, options_.rows).convert(value)) return false;
+  if (const auto valid = check_schema(schema, options_.rows, value); !valid)
+    return Result<bool>(failure(valid.error().text));
   HW_TRY(commit());
   HW_ASSIGN(const std::optional<State> state, load());
   HW_TRY(check_unchanged(state));
@@ -238,7 +242,6 @@ TaskResult<bool> TableWriter::evolve_schema(const TypedValue& value) {
     std::int32_t last_id = table.last_column_id;
     assign_ids(schema.root, last_id);
     schema.id = table.last_schema_id + 1;
-    if (const auto valid = check_schema(schema, options_.rows, value); !valid) return unusable(valid.error().text);
     Json requirements = Json::array(
         {Json::object({{"type", "assert-table-uuid"}, {"uuid", uuid_}}),
          Json::object({{"type", "assert-current-schema-id"}, {"current-schema-id", table.schema.id}}),
@@ -248,13 +251,14 @@ TaskResult<bool> TableWriter::evolve_schema(const TypedValue& value) {
          Json::object({{"action", "set-current-schema"}, {"schema-id", -1}})});
     mark_outdated();
     HW_ASSIGN(const CommitOutcome outcome, table_->commit(std::move(requirements), std::move(updates)));
-    if (outcome.kind == CommitOutcome::Kind::invalid) return unusable("changing its schema failed: " + outcome.text);
+    if (outcome.kind == CommitOutcome::Kind::invalid)
+      return Result<bool>(failure("its columns cannot be added. " + outcome.text));
     if (outcome.kind == CommitOutcome::Kind::committed)
       task_.context.log().info("Changed the schema of the table {}", options_.name);
   }
   mark_outdated();
   HW_TRY(refresh());
-  return true;
+  return Result<bool>(true);
 }
 
 // -- Commits --

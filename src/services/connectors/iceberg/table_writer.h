@@ -70,7 +70,7 @@ class TableWriter {
   TaskResult<bool> is_new(const kafka::Received& record, Cursor& cursor);
   TaskResult<Result<void>> create_table(const TypedValue& value);
   Verdict to_row(const TypedValue& value);
-  TaskResult<bool> evolve_schema(const TypedValue& value);
+  TaskResult<Result<bool>> evolve_schema(const TypedValue& value);
   TaskResult<bool> attempt_commit(std::optional<std::int64_t>& invalid_at);
   void on_committed();
   std::unexpected<TaskError> unusable(std::string_view reason) const;

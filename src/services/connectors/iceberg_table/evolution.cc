@@ -113,7 +113,7 @@ class Evolution {
     Field wider = field;
     if (field.kind == Kind::int32) wider.kind = Kind::int64;
     // A column that does not exist yet may take any type, as for [1, 2.5].
-    if (field.kind == Kind::float32 || (field.kind == Kind::int64 && field.id == 0)) wider.kind = Kind::float64;
+    if (field.kind == Kind::float32 || (field.kind == Kind::int64 && field.id == no_id)) wider.kind = Kind::float64;
     if (field.kind == Kind::decimal) wider.length = max_precision;
     if (to_primitive(wider, value, schema)) field = std::move(wider);
   }

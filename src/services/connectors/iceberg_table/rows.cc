@@ -142,8 +142,7 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
 
 RowConverter::Converted RowConverter::convert_items(const Field& column, const Value& value,
                                                     const Schema& schema) const {
-  Value result = Value::container(value.type(), value.items().size());
-  const std::span<Value> slots = result.mutable_items();
+  std::vector<Value> slots(value.items().size());
   for (std::size_t index = 0; index < slots.size(); ++index) {
     const Field& child = column.children[index % column.children.size()];
     Converted converted = convert(child, value[index], item_schema(schema, index));
@@ -151,7 +150,10 @@ RowConverter::Converted RowConverter::convert_items(const Field& column, const V
       return std::unexpected(Mismatch{joined(child.name, converted.error().path), converted.error().reason});
     slots[index] = std::move(*converted);
   }
-  return result;
+  if (column.kind == Kind::list) return Value::array(std::move(slots));
+  Value map = Value::map(std::move(slots));
+  if (map.size() == value.size()) return map;
+  return std::unexpected(Mismatch{.reason = "has keys that are equal in the type of its column"});
 }
 
 }  // namespace highwater::connect::iceberg

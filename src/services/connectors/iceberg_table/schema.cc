@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -110,6 +108,21 @@ Json type_json(const Field& field) {
   return json;
 }
 
+serde::parquet::Node parquet_node(const Field& field) {
+  const bool is_decimal = field.kind == Kind::decimal;
+  serde::parquet::Node node{.name = field.name,
+                            .kind = kinds[std::to_underlying(field.kind)].second,
+                            .is_optional = !field.is_required,
+                            .field_id = field.id,
+                            .precision = is_decimal ? field.length : 0,
+                            .scale = field.scale,
+                            .length = is_decimal ? 0 : field.length,
+                            .unit = serde::parquet::TimeUnit::micros,
+                            .is_utc = field.kind == Kind::timestamptz};
+  for (const Field& child : field.children) node.children.push_back(parquet_node(child));
+  return node;
+}
+
 template <class Number>
 std::string little_endian(Number number) {
   return {reinterpret_cast<const char*>(&number), sizeof number};
@@ -157,7 +170,7 @@ Json TableSchema::to_json() const {
 
 void assign_ids(Field& root, std::int32_t& last_id) {
   for (Field& child : root.children)
-    if (child.id == 0) child.id = ++last_id;
+    if (child.id == no_id) child.id = ++last_id;
   for (Field& child : root.children) assign_ids(child, last_id);
 }
 
@@ -182,18 +195,9 @@ std::vector<std::size_t> path_to(const Field& root, std::int32_t id) {
   return {};
 }
 
-serde::parquet::Node to_parquet(const Field& field) {
-  const bool is_decimal = field.kind == Kind::decimal;
-  serde::parquet::Node node{.name = field.id == 0 ? "table" : field.name,
-                            .kind = kinds[std::to_underlying(field.kind)].second,
-                            .is_optional = field.id != 0 && !field.is_required,
-                            .field_id = field.id == 0 ? std::nullopt : std::optional(field.id),
-                            .precision = is_decimal ? field.length : 0,
-                            .scale = field.scale,
-                            .length = is_decimal ? 0 : field.length,
-                            .unit = serde::parquet::TimeUnit::micros,
-                            .is_utc = field.kind == Kind::timestamptz};
-  for (const Field& child : field.children) node.children.push_back(to_parquet(child));
+serde::parquet::Node to_parquet(const Field& root) {
+  serde::parquet::Node node{.name = "table"};
+  for (const Field& child : root.children) node.children.push_back(parquet_node(child));
   return node;
 }
 

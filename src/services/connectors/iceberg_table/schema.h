@@ -17,6 +17,7 @@ namespace highwater::connect::iceberg {
 using serde::Value;
 
 inline constexpr int max_precision = 38;
+inline constexpr std::int32_t no_id = -1;
 
 // In a row, a date is an int32 of days, times are an int64 of microseconds, a decimal has its column's scale, and a
 // uuid is 16 bytes.
@@ -41,7 +42,7 @@ enum class Kind : std::uint8_t {
 };
 
 struct Field {
-  std::int32_t id = 0;  // 0 until assign_ids()
+  std::int32_t id = no_id;  // until assign_ids()
   std::string name;
   bool is_required = false;
   Kind kind = Kind::structure;
@@ -72,7 +73,7 @@ void assign_ids(Field& root, std::int32_t& last_id);
 const Field* find_field(const Field& root, std::string_view name);
 // The indexes of the children that lead to the field, through structs only. Empty if there is none.
 std::vector<std::size_t> path_to(const Field& root, std::int32_t id);
-serde::parquet::Node to_parquet(const Field& field);
+serde::parquet::Node to_parquet(const Field& root);
 
 // The binary single-value serialization (appendix D) of a primitive that is not null.
 std::string to_bound(const Field& type, const Value& value);

@@ -118,6 +118,12 @@ TEST_CASE("a field without a column is an error that names it") {
   CHECK(error(R"({"id":1,"tags":{"a":[null]}})").starts_with("the field tags.value.element is null"));
   CHECK(error(R"({"ID":1})", {.ignores_case = true}).empty());
   CHECK(error(R"({"ID":1,"id":2})", {.ignores_case = true}).contains("the same column"));
+  Field numbered = root;
+  numbered.children[3].children[0].kind = Kind::int32;
+  CHECK(RowConverter(numbered, {})
+            .convert(json_value(R"({"id":1,"tags":{"1":[],"01":[]}})"))
+            .error()
+            .text.contains("equal"));
   RowOptions mapped;
   mapped.read_name_mapping({{"schema.name-mapping.default", R"([{"field-id":1,"names":["key"]}])"}});
   CHECK(error(R"({"key":1})", mapped).empty());
