@@ -18,6 +18,7 @@ constexpr std::size_t max_fitting_schemas = 64;
 Result<void> check_schema(const TableSchema& schema, const RowOptions& options, const TypedValue& value) {
   if (const auto parquet = serde::parquet::FileSchema::create(to_parquet(schema.root)); !parquet)
     return failure(parquet.error().text);
+  HW_TRY(check_names(schema.root));
   HW_TRY(RowConverter(schema.root, options).convert(value));
   return {};
 }

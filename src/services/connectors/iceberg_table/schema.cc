@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <cstring>
+#include <set>
 #include <utility>
 
 #include "foundation/base/try.h"
@@ -108,6 +109,18 @@ Json type_json(const Field& field) {
   return json;
 }
 
+Result<void> collect_names(const Field& parent, const std::string& prefix, std::set<std::string>& names) {
+  constexpr std::size_t max_bytes = 4096;
+  for (const Field& child : parent.children) {
+    const std::string name = prefix + child.name;
+    if (child.name.empty() || name.size() > max_bytes)
+      return failure(fmt::format("the name of a field is empty, or longer than {} bytes with its parents", max_bytes));
+    if (!names.insert(name).second) return failure(fmt::format("two columns would be named {}", printable(name)));
+    HW_TRY(collect_names(child, name + '.', names));
+  }
+  return {};
+}
+
 serde::parquet::Node parquet_node(const Field& field) {
   const bool is_decimal = field.kind == Kind::decimal;
   serde::parquet::Node node{.name = field.name,
@@ -172,6 +185,11 @@ void assign_ids(Field& root, std::int32_t& last_id) {
   for (Field& child : root.children)
     if (child.id == no_id) child.id = ++last_id;
   for (Field& child : root.children) assign_ids(child, last_id);
+}
+
+Result<void> check_names(const Field& root) {
+  std::set<std::string> names;
+  return collect_names(root, "", names);
 }
 
 const Field* find_field(const Field& root, std::string_view name) {

@@ -69,6 +69,8 @@ struct TableSchema {
 
 // Numbers the fields below `root` that have no id, from after `last_id`.
 void assign_ids(Field& root, std::int32_t& last_id);
+// Fails if a name is empty, or two fields have the same full name. Catalogs report that as a server error.
+Result<void> check_names(const Field& root);
 // By a name such as "address.city". It does not look into lists and maps.
 const Field* find_field(const Field& root, std::string_view name);
 // The indexes of the children that lead to the field, through structs only. Empty if there is none.

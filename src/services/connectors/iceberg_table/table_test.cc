@@ -1,7 +1,9 @@
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 
+#include <array>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "services/connect/api/record.h"
@@ -137,6 +139,12 @@ TEST_CASE("columns follow a schema or all elements of a value") {
   const TypedValue record{schema, Value::structure({Value::int32(1), Value::map({})})};
   CHECK(outline(columns_for(record, {})) == "<a:int! b:<key:string! value:decimal(38, 1)!>!>");
   CHECK(outline(columns_for(record, {.forces_optional = true})) == "<a:int b:<key:string! value:decimal(38, 1)>>");
+}
+
+TEST_CASE("a column needs a name of its own") {
+  CHECK(check_names(columns_for(json_value(R"({"a":{"b":1},"a.c":1})"), {})));
+  for (const char* json : {R"({"a":{"b":1},"a.b":1})", R"({"":1})"})
+    CHECK(!check_names(columns_for(json_value(json), {})));
 }
 
 TEST_CASE("evolution widens columns and keeps identifiers required") {
