@@ -6,8 +6,6 @@ import os
 import subprocess
 import sys
 import unittest
-import urllib.parse
-from xml.etree import ElementTree
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
 
@@ -82,13 +80,7 @@ class Access(unittest.TestCase):
         self.assertIn("certificate", self.lab.wait_for_failure("untrusted"))
 
     def limited_to(self, *actions):
-        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]}]}
-        form = urllib.parse.urlencode({"Action": "AssumeRole", "Version": "2011-06-15", "Policy": json.dumps(policy)})
-        xml = ElementTree.fromstring(subprocess.run(
-            ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:sts", "-u", f"{Minio.KEY}:{Minio.SECRET}",
-             "-d", form, self.minio.url + "/"], check=True, capture_output=True, timeout=PATIENCE).stdout)
-        return {key: xml.findtext(".//{*}" + tag) for key, tag in
-                (("aws.access.key.id", "AccessKeyId"), ("aws.secret.access.key", "SecretAccessKey"), ("aws.session.token", "SessionToken"))}
+        return dict(zip(("aws.access.key.id", "aws.secret.access.key", "aws.session.token"), self.minio.temporary_keys(*actions)))
 
     def test_deleting_is_optional_and_a_missing_permission_is_named(self):
         self.start(Minio())

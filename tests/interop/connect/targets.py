@@ -175,6 +175,15 @@ class Minio(Target):
         return subprocess.run(["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.KEY}:{self.SECRET}",
                                *options, f"{self.url}/bucket{target}"], check=True, capture_output=True, timeout=PATIENCE).stdout
 
+    def temporary_keys(self, *actions):
+        """The id, secret and session token of credentials that allow only these actions."""
+        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]}]}
+        form = urllib.parse.urlencode({"Action": "AssumeRole", "Version": "2011-06-15", "Policy": json.dumps(policy)})
+        xml = ElementTree.fromstring(subprocess.run(
+            ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:sts", "-u", f"{self.KEY}:{self.SECRET}",
+             "-d", form, self.url + "/"], check=True, capture_output=True, timeout=PATIENCE).stdout)
+        return [xml.findtext(".//{*}" + tag) for tag in ("AccessKeyId", "SecretAccessKey", "SessionToken")]
+
     def sink(self, kind):
         return {"connector.class": "io.confluent.connect.s3.S3SinkConnector", "store.url": self.url, "s3.bucket.name": "bucket", "s3.region": "us-east-1",
                 "aws.access.key.id": self.KEY, "aws.secret.access.key": self.SECRET, "format.class": f"io.confluent.connect.s3.format.{kind}.{kind.title()}Format"}

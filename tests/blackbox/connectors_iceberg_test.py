@@ -1,0 +1,180 @@
+"""The Iceberg sink's keys, login and errors, against a catalog and a bucket that inject errors. tests/interop/connect has the real ones."""
+
+import json
+import re
+import ssl
+import time
+import unittest
+import urllib.parse
+from pathlib import Path
+
+from harness import BINARY
+
+from certificates import Authority
+from connect_api import offsets, path_of, wait_for_states
+from connector_lab import PLAIN, Lab, worker_settings
+from connector_mocks import Bucket, Mock, numbered, s3_error
+from services import Platform
+
+KEYS = {"iceberg.catalog.s3.access-key-id": "own", "iceberg.catalog.s3.secret-access-key": "hunter2"}
+COMMIT = r"POST .*/tables/t$"
+
+
+def sink(url):
+    return PLAIN | {"connector.class": "org.apache.iceberg.connect.IcebergSinkConnector", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": url,
+                    "iceberg.tables": "a.b.t", "iceberg.control.commit.interval-ms": 10}
+
+
+class Table:
+    """A catalog with one table. `access` makes the further members of a response."""
+
+    def __init__(self, location, access=dict):
+        self.access, self.tokens, self.token_seconds, self.rows = access, 0, 3600, 0
+        self.metadata = {"format-version": 2, "table-uuid": "u", "location": location, "last-sequence-number": 0, "last-column-id": 1, "snapshots": [],
+                         "current-schema-id": 0, "default-spec-id": 0, "partition-specs": [{"spec-id": 0, "fields": []}],
+                         "schemas": [{"schema-id": 0, "type": "struct", "fields": [{"id": 1, "name": "n", "type": "long", "required": False}]}]}
+
+    def __call__(self, request):
+        if request.path == "/v1/config":
+            return 200, {"defaults": {"s3.path-style-access": "true", "prefix": "default"}, "overrides": {"prefix": "my/lake"}}
+        if request.path == "/v1/oauth/tokens":
+            self.tokens += 1
+            return 200, {"access_token": f"hunter2-{self.tokens}", "expires_in": self.token_seconds}
+        if request.path != "/v1/my/lake/namespaces/a\x1fb/tables/t":
+            return 404, {"error": {"message": "no such table"}}
+        if request.method == "POST":
+            added, _, properties = json.loads(request.body)["updates"]
+            self.set_head(added["snapshot"], {"last-sequence-number": added["snapshot"]["sequence-number"], "properties": properties["updates"]})
+        return 200, {"metadata": self.metadata, "metadata-location": self.metadata["location"]} | self.access()
+
+    def set_head(self, snapshot, more=None):
+        self.metadata |= {"snapshots": [snapshot], "current-snapshot-id": snapshot["snapshot-id"]} | (more or {})
+        self.rows = int(snapshot["summary"]["total-records"])
+
+
+class Iceberg(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": "0"}))
+        cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("iceberg") | {"highwater.file.allowed.paths": platform.folder}))
+
+    def tearDown(self):
+        self.lab.delete_all()
+        self.assertNotIn("hunter2", self.lab.worker.output)
+
+    def mock(self, respond, *faults):
+        return self.enterContext(Mock(respond, faults))
+
+    def feed(self, name, config):
+        self.lab.produce(name, numbered(3))
+        self.lab.create_sink(name, config)
+
+    def wait_for_rows(self, table, count):
+        self.lab.wait(f"{count} rows", lambda: table.rows >= count)
+        self.assertEqual(table.rows, count)
+
+    def test_unsupported_keys_and_bad_values_are_refused_by_name(self):
+        page = (Path(__file__).parents[2] / "docs/iceberg.md").read_text(encoding="utf-8")
+        self.assertEqual(self.lab.errors(json.loads(re.search(r'(?s)(\{"name".*?)\nEOF', page)[1])["config"]), {})
+        config = sink(self.mock((200, "")).url) | {"topics": "t"}
+        for key, value in {"iceberg.catalog.type": "hive", "iceberg.catalog.catalog-impl": "org.apache.iceberg.aws.glue.GlueCatalog",
+                           "iceberg.catalog.uri": "thrift://localhost", "iceberg.catalog.rest.sigv4-enabled": "true", "iceberg.tables": "t",
+                           "iceberg.catalog.io-impl": "org.apache.iceberg.gcp.gcs.GCSFileIO", "iceberg.tables.upsert-mode-enabled": "true",
+                           "iceberg.tables.default-partition-by": "week(time)", "iceberg.table.a.b.t.route-regex": "a", "iceberg.table.a.b.t.branch": "b",
+                           "iceberg.tables.write-props.write.format.default": "orc", "iceberg.tables.auto-create-props.format-version": "3"}.items():
+            self.assertEqual(list(self.lab.errors(config | {key: value})), [key])
+
+    def test_a_token_is_renewed_and_an_outage_is_waited_for_over_tls(self):
+        table, authority = Table(f"file:{self.platform.folder}"), Authority(f"{self.platform.folder}/authority")
+        catalog = self.mock(table, ("oauth", (503, "hunter2")), ("GET .*tables", (429, "")), (COMMIT, (401, "")), (COMMIT, (502, "")), (COMMIT, (409, "")))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(authority.issue("/CN=localhost"))
+        catalog.socket = context.wrap_socket(catalog.socket, server_side=True)
+        config = sink(catalog.url.replace("http", "https")) | {"iceberg.catalog.credential": "client:hunter2", "iceberg.catalog.header.Realm": "the-realm",
+                                                               "iceberg.catalog.warehouse": "a&b", "iceberg.catalog.scope": "ROLE:ALL"}
+        self.feed("login", config | {"highwater.iceberg.ssl.truststore.location": authority.certificate})
+        self.wait_for_rows(table, 3)
+        self.assertEqual([request.headers["Authorization"] for request in catalog.seen(COMMIT)], ["Bearer hunter2-1"] + ["Bearer hunter2-2"] * 3)
+        self.assertEqual(dict(urllib.parse.parse_qsl(catalog.seen("oauth")[0].body.decode())),
+                         {"grant_type": "client_credentials", "client_id": "client", "client_secret": "hunter2", "scope": "ROLE:ALL"})
+        self.assertEqual(catalog.seen("config")[0].query, {"warehouse": "a&b"})
+        self.assertEqual({request.headers["Realm"] for request in catalog.requests}, {"the-realm"})
+        self.feed("untrusted", config)
+        self.assertIn("certificate", self.lab.wait_for_failure("untrusted"))
+
+    def test_vended_credentials_replace_the_own_ones_and_are_renewed(self):
+        bucket, vended = self.mock(Bucket(), ("PUT", s3_error(400, "ExpiredToken")), ("PUT", s3_error(503, "SlowDown"))), []
+
+        def access():
+            vended.append(f"vended{len(vended)}")
+            keys = {"s3.access-key-id": vended[-1], "s3.secret-access-key": "hunter2", "s3.session-token-expires-at-ms": str(int(time.time() + 3600) * 1000)}
+            return {"config": {"s3.endpoint": bucket.url, "token": "hunter2-table"},
+                    "storage-credentials": [{"prefix": "s3://bucket/t", "config": keys}, {"prefix": "s3://", "config": keys | {"s3.access-key-id": "wide"}}]}
+
+        table = Table("s3://bucket/t", access)
+        catalog = self.mock(table)
+        self.feed("vended", sink(catalog.url) | KEYS | {"iceberg.catalog.token": "hunter2"})
+        self.wait_for_rows(table, 3)
+        signers = [re.search("Credential=(.*?)/", request.headers["Authorization"])[1] for request in bucket.requests]
+        self.assertLessEqual(set(signers), set(vended))
+        self.assertNotEqual(signers[0], signers[1])
+        self.assertEqual(len([name for name in bucket.respond.files if name.startswith("t/data/")]), 1)
+        self.assertEqual([catalog.seen(pattern)[0].headers["Authorization"] for pattern in ("GET", COMMIT)], ["Bearer hunter2", "Bearer hunter2-table"])
+
+    def test_tokens_and_credentials_are_renewed_before_they_expire(self):
+        bucket = self.mock(Bucket(), ("PUT", lambda request: time.sleep(1.1) or bucket.respond(request)))
+        table = Table("s3://bucket/t", lambda: {"config": {"s3.endpoint": bucket.url, "s3.access-key-id": f"with-token-{table.tokens}",
+                                                           "s3.secret-access-key": "hunter2", "s3.session-token-expires-at-ms": "1"}})
+        table.token_seconds = 1
+        self.feed("expiry", sink(self.mock(table).url) | {"iceberg.catalog.credential": "hunter2"})
+        self.wait_for_rows(table, 3)
+        self.assertEqual(len({re.search("Credential=(.*?)/", request.headers["Authorization"])[1] for request in bucket.requests[:2]}), 2)
+
+    def test_a_task_commits_before_it_stops_and_reads_again_after_a_rollback(self):
+        table = Table(f"file://{self.platform.folder}")
+        config = sink(self.mock(table).url)
+        self.feed("rollback", config | {"iceberg.control.commit.interval-ms": 300_000})
+        self.lab.wait("the records", lambda: any(re.search("records_written.*rollback", name) and count for name, count in self.lab.worker.metrics().items()))
+        self.assertEqual(table.rows, 0)
+        self.lab.worker.put(path_of("rollback", "stop"))
+        wait_for_states(self.lab.worker, "rollback", "STOPPED")
+        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "rollback") == [{"kafka_offset": 3}])
+        first = table.metadata["snapshots"][0]
+        self.feed("rollback", config)
+        self.lab.worker.put(path_of("rollback", "resume"))
+        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "rollback") == [{"kafka_offset": 6}])
+        table.set_head(first)
+        self.lab.worker.post(path_of("rollback", "tasks/0/restart"))
+        self.wait_for_rows(table, 6)
+
+    def test_a_failure_names_its_cause(self):
+        local, bucket = f"file://{self.platform.folder}", self.mock(Bucket())
+        cases = {"outside": ("file:///etc", {}, [], "highwater.file.allowed.paths"),
+                 "unmounted": (f"{local}/missing", {}, [], "the same file system"),
+                 "scheme": ("gs://bucket/t", {}, [], "only s3://"),
+                 "restricted": ("s3://bucket/t", {"highwater.restricted": "true", "iceberg.catalog.s3.endpoint": bucket.url}, [], "none of the worker's credentials"),
+                 "missing": (local, {"iceberg.tables": "a.other"}, [], "auto-create-enabled"),
+                 "unrouted": (local, {"iceberg.tables.route-field": "n", "iceberg.table.a.b.t.route-regex": "0"}, [], "offset 1"),
+                 "columns": (local, {"iceberg.tables.default-id-columns": "id"}, [], "lacks the id column id"),
+                 "denied": (local, {}, [(COMMIT, (403, {"error": {"message": "no right", "stack": ["hunter2"]}}))], "403 Forbidden: no right"),
+                 "invalid": (local, {}, [(COMMIT, (400, {"error": {"message": "never"}}))] * 2, "400 Bad Request: never")}
+        self.lab.produce("failures", numbered(3))
+        for name, (location, settings, faults, _) in cases.items():
+            self.lab.create(name, sink(self.mock(Table(location), *faults).url) | {"topics": "failures"} | settings)
+        for name, (*_, words) in cases.items():
+            self.assertIn(words, self.lab.wait_for_failure(name))
+        self.assertEqual(bucket.requests, [])
+
+    def test_a_topic_with_other_records_at_the_stored_offsets_fails_the_task(self):
+        table = Table(f"file://{self.platform.folder}")
+        catalog = self.mock(table)
+        self.feed("restored", sink(catalog.url))
+        self.wait_for_rows(table, 3)
+        self.lab.delete_all()
+        table.metadata["properties"] = {key: re.sub(r",\d+\]", ",1]", value) for key, value in table.metadata["properties"].items()}
+        self.lab.create_sink("restored", sink(catalog.url) | {"consumer.override.group.id": "from-the-start"})
+        self.assertIn("another record for offset 2", self.lab.wait_for_failure("restored"))
+
+
+if __name__ == "__main__":
+    unittest.main()

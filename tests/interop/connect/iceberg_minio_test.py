@@ -1,0 +1,63 @@
+"""The Iceberg sink on MinIO: docs/iceberg.md as written, vended credentials, and an outage. HIGHWATER names the broker's binary."""
+
+import json
+import os
+import sys
+import unittest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [os.path.normpath(f"{HERE}/../../{folder}") for folder in ("support", "blackbox")]
+os.environ.setdefault("HIGHWATER", "build/release/bin/highwater")
+
+from page_runner import PageTest, commands_of  # noqa: E402
+from targets import Minio  # noqa: E402
+
+from iceberg import use_readers  # noqa: E402
+from iceberg_lab import IcebergTest  # noqa: E402
+from relay import Relay  # noqa: E402
+
+
+def setUpModule():  # noqa: N802
+    unittest.addModuleCleanup(IcebergTest.doClassCleanups)
+    IcebergTest.minio = IcebergTest.enterClassContext(Minio())
+    IcebergTest.start(IcebergTest.minio)
+
+
+class Page(PageTest):
+    def test_the_commands_run(self):
+        script = commands_of("iceberg.md").replace("http://localhost:8181", IcebergTest.catalog.url).replace("http://localhost:9000", IcebergTest.minio.url)
+        output = self.run_with_services(f"export PYTHONPATH={use_readers()} KEY={Minio.KEY} SECRET={Minio.SECRET}\n{script}")
+        self.assertIn("[{'id': 2, 'time': datetime.datetime(2024, 3, 5, 9, 0", output)
+        self.assertEqual(len(IcebergTest.catalog.duckdb_rows("shop.orders")), 2)
+
+
+class Storage(IcebergTest):
+    def forward(self, request):
+        """Adds temporary credentials, as a catalog that vends them does."""
+        status, body = super().forward(request)
+        if status != 200 or request.headers["X-Iceberg-Access-Delegation"] != "vended-credentials" or b'"metadata"' not in body:
+            return status, body
+        keys = self.minio.temporary_keys("s3:GetObject", "s3:PutObject")
+        config = dict(zip(("s3.access-key-id", "s3.secret-access-key", "s3.session-token"), keys))
+        return status, json.loads(body) | {"storage-credentials": [{"prefix": "s3://bucket/warehouse", "config": config}]}
+
+    def test_vended_credentials_and_an_outage_of_the_store(self):
+        store = Relay(self.minio.port, 0)
+        self.addCleanup(store.close)
+        self.create_sink({"iceberg.catalog.s3.access-key-id": None, "iceberg.catalog.s3.secret-access-key": None,
+                          "iceberg.catalog.s3.endpoint": f"http://127.0.0.1:{store.port}", "iceberg.tables.default-partition-by": "bucket(n, 4)",
+                          "iceberg.catalog.header.X-Iceberg-Access-Delegation": "vended-credentials",
+                          "iceberg.tables.auto-create-props.commit.manifest.min-count-to-merge": 2})
+        for _ in range(3):
+            self.produce_numbers()
+            self.wait_for_rows(self.produced)
+        store.refusing = True
+        store.drop()
+        self.produce_numbers()
+        self.lab.wait_for_trouble(self.name, "Cannot write s3://")
+        store.refusing = False
+        self.assert_each_once()
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")

@@ -1,0 +1,75 @@
+"""A broker, a worker and Apache's REST catalog behind a relay that can inject errors. Each test has its own connector, topic and table."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from connect_api import offsets
+from connector_lab import PLAIN, Lab, worker_settings
+from connector_mocks import Mock
+from iceberg import Catalog
+from services import Platform
+from waiting import PATIENCE
+
+BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
+PARTITIONS = 3
+BROKER = {"num.partitions": PARTITIONS, "group.min.session.timeout.ms": 1000, "group.initial.rebalance.delay.ms": 0}
+
+
+class IcebergTest(unittest.TestCase):
+    @classmethod
+    def start(cls, minio=None):
+        cls.catalog = cls.enterClassContext(Catalog(minio))
+        cls.platform = cls.enterClassContext(Platform(BINARY, BROKER))
+        cls.lab = cls.new_worker(cls.platform, "first")
+
+    @classmethod
+    def new_worker(cls, platform, group):
+        return Lab(platform.bootstrap, platform.start("connect", worker_settings(group) | {"highwater.file.allowed.paths": cls.catalog.warehouse}))
+
+    def setUp(self):
+        self.name = self.id().rpartition(".test_")[2][:60]
+        self.table, self.produced = f"db.{self.name}", 0
+        self.relay = self.enterContext(Mock(self.forward, []))
+        self.addCleanup(self.lab.delete_all)
+
+    def forward(self, request):
+        response = self.catalog.request(request.method, request.target, request.body or None)
+        return response.status, response.body
+
+    def on_commit(self, response, table=None):
+        """Replaces the next commit to the table."""
+        self.relay.faults.append((f"^POST {self.catalog.path(table or self.table)}$", response))
+
+    def create_sink(self, settings=None, lab=None):
+        common = {"topics": self.name, "iceberg.catalog.uri": self.relay.url, "errors.retry.delay.max.ms": 100}
+        config = PLAIN | self.catalog.sink(self.table) | common | (settings or {})
+        (lab or self.lab).create(self.name, {key: value for key, value in config.items() if value is not None})
+
+    def produce(self, values, partition=0, lab=None):
+        lines = "".join(f"k\x1f{'' if value is None else json.dumps(value)}\n" for value in values)
+        subprocess.run(["kcat", "-P", "-Z", "-K", "\x1f", "-b", (lab or self.lab).bootstrap, "-t", self.name, "-p", str(partition)], input=lines.encode(),
+                       check=True, timeout=PATIENCE)
+
+    def produce_numbers(self, lab=None):
+        """The next ten for each partition."""
+        for partition in range(PARTITIONS):
+            self.produce([{"n": self.produced + n} for n in range(10)], partition, lab)
+            self.produced += 10
+
+    def wait_for_rows(self, count, table=None, lab=None, branch="main"):
+        (lab or self.lab).wait(f"{count} rows", lambda: self.catalog.row_count(table or self.table, branch) >= count, interval=0.2)
+
+    def wait_for_offsets(self, total, lab=None):
+        """Until the consumer group has committed that many records, after which none of them can be added."""
+        lab = lab or self.lab
+        lab.wait(f"the group's offsets at {total}", lambda: sum(entry["kafka_offset"] for entry in offsets(lab.worker, self.name)) == total, interval=0.2)
+
+    def assert_numbers(self, expected, table=None):
+        for read in (self.catalog.pyiceberg_rows, self.catalog.duckdb_rows):
+            self.assertEqual(sorted(row["n"] for row in read(table or self.table)), list(expected), read.__name__)
+
+    def assert_each_once(self, lab=None):
+        self.wait_for_rows(self.produced, lab=lab)
+        self.assert_numbers(range(self.produced))
