@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The connectors against real servers, and beside Debezium. Needs Debian's postgresql and pgbouncer, Java 17, Maven, micromamba and pip.
+# The connectors against real servers, and beside Debezium. Needs Debian's postgresql, pgbouncer and mariadb-server, Java 17, Maven, micromamba and pip.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 here=tests/interop/connect
@@ -16,3 +16,20 @@ python3 $here/real_targets_test.py
 python3 $here/minio_access_test.py
 python3 $here/debezium_events.py --jars "$jars"
 python3 $here/package_pipeline.py
+python3 $here/iceberg_test.py
+python3 $here/iceberg_minio_test.py
+if ! PATH=$PATH:/usr/sbin command -v mariadbd > /dev/null; then
+  echo "MySQL and MariaDB: NOT RUN, mariadb-server is missing"
+  exit 0
+fi
+# `make test` runs these on MariaDB.
+for test in tests/blackbox/{,jdbc_}mysql_*_test.py; do
+  HIGHWATER_MYSQL_FLAVOR=mysql python3 "$test"
+done
+for flavor in mariadb mysql; do
+  python3 tests/support/mysql_ddl.py --flavor $flavor
+  HIGHWATER_MYSQL_FLAVOR=$flavor python3 tests/support/mysql_copy.py
+done
+python3 $here/mysql_events.py --jars "$jars"
+python3 $here/mysql_handover.py --jars "$jars"
+python3 $here/mysql_pipeline.py
