@@ -81,6 +81,27 @@ class Capture(CaptureTest):
         self.assertEqual(json.dumps(self.rows("chosen", 1)), '[["r", {"id": 2, "big": null, "flag": true}]]')
         self.assertEqual(self.records("older", 1)[0][1]["source"], {"server": "chosen"})
 
+    def test_a_snapshot_reads_tables_that_resemble_a_sequence_or_a_system_table(self):
+        self.database.sql("""CREATE TABLE similar (id int) COMMENT 'SEQUENCE=1 comes first'; INSERT INTO similar VALUES (1);
+                             CREATE DATABASE Sys; CREATE TABLE Sys.t (id int); INSERT INTO Sys.t VALUES (1)""")
+        self.stream("similar", "shop.similar,Sys.t")
+        self.database.sql("INSERT INTO similar VALUES (2); INSERT INTO Sys.t VALUES (2)")
+        self.assertEqual([self.records(topic, 1)[0][1]["op"] for topic in ("similar.shop.similar", "similar.Sys.t")], ["r", "r"])
+
+    def test_the_query_of_a_snapshot_may_quote_its_table_and_gets_a_warning_if_it_has_none(self):
+        self.database.sql("CREATE TABLE quoted (id int PRIMARY KEY); INSERT INTO quoted VALUES (1), (2)")
+        key = "snapshot.select.statement.overrides"
+        self.stream("quoted", config={key: "`shop`.`quoted`,shop.typo", f"{key}.`shop`.`quoted`": "SELECT 2 AS id", f"{key}.shop.typo": "SELECT 1"})
+        self.assertEqual(self.ids("quoted", 1), [2])
+        self.wait_for_log(f"{key} has no effect for shop.typo")
+
+    def test_an_update_that_logs_only_the_changed_values_of_the_new_row_is_complete(self):
+        self.database.sql("CREATE TABLE sparse (id int, n int, PRIMARY KEY (id, n))")
+        self.stream("sparse")
+        # With all columns in the key, these are the images of MariaDB 11.4's FULL_NODUP.
+        self.database.sql("INSERT INTO sparse VALUES (1, 1), (2, 1); SET binlog_row_image = 'MINIMAL'; UPDATE sparse SET n = 5")
+        self.assertEqual(self.rows("sparse", 8)[2:], [("d", None), ("c", {"id": 1, "n": 5}), ("d", None), ("c", {"id": 2, "n": 5})])
+
     def test_no_commit_is_missed_however_the_snapshot_locks(self):
         self.database.sql(f"""CREATE TABLE busy (id int PRIMARY KEY); INSERT INTO busy SELECT n FROM {numbers(2000)};
                               CREATE USER unlocked IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO unlocked;

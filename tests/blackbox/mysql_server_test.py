@@ -47,6 +47,13 @@ class Servers(CaptureTest):
         self.database.sql("INSERT INTO outage VALUES (3, 0)")
         self.assertEqual(self.ids("outage", 3), [1, 2, 3])
 
+    def test_a_second_stream_with_the_same_server_id_is_no_gap(self):
+        self.follow("first", config={"database.server.id": 77})
+        self.capture("second", config={"database.server.id": 77})
+        trace = self.lab.wait_for_failure("first")
+        self.assertIn("its own database.server.id", trace)
+        self.assertNotIn("offsets", trace)
+
     def test_a_purged_binlog_fails_the_task_only_if_it_had_further_transactions(self):
         self.follow("purged")
         self.stop("purged")

@@ -54,6 +54,12 @@ Result<bool> RowReader::next() {
   return true;
 }
 
+void RowReader::fill_after() {
+  if (after_image_.count == after_.size() || before_.empty()) return;
+  for (std::size_t column = 0; column < after_.size(); ++column)
+    if (std::holds_alternative<Absent>(after_[column])) after_[column] = before_[column];
+}
+
 // One bit for each JSON column of the table, whether or not the image has it.
 Result<std::string_view> RowReader::read_partial_columns() {
   Cursor in(rest_);

@@ -31,6 +31,8 @@ class RowReader {
   // for a delete.
   std::span<const Cell> before() const { return before_; }
   std::span<const Cell> after() const { return after_; }
+  // An update has not changed the columns that after() lacks, so this gives them the values of before().
+  void fill_after();
 
  private:
   struct Image {

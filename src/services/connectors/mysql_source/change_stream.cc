@@ -87,7 +87,8 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
 void ChangeStream::advance(Position& position, const Transaction& transaction) const {
   const Server& server = reader_.log().server();
   position.at = transaction.end;
-  position.server = server.identity;
+  // Without a server, a restart goes by the GTIDs.
+  position.server = reader_.log().may_skip_after(position.at) ? "" : server.identity;
   position.fingerprint = transaction.fingerprint;
   if (transaction.kind != Transaction::Kind::none) {
     if (!transaction.gtid) position.gtids.reset();
@@ -267,6 +268,7 @@ TaskResult<> ChangeStream::on_row(std::vector<Record>& records) {
     binding_ = nullptr;
     return {};
   }
+  rows_.fill_after();
   for (const Table::Cells row : {rows_.before(), rows_.after()}) {
     bytes_ += row.size() * sizeof(Value);
     if (const auto checked = origin_.row == 0 ? table.check_image(row) : Result<void>(); !checked)

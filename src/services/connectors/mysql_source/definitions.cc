@@ -13,11 +13,12 @@ namespace {
 
 constexpr unsigned column_access_denied = 1143;
 
+// Without the cast, MariaDB would also leave out a database `Sys`.
 constexpr std::string_view tables_query =
-    "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS FROM information_schema.TABLES t "
+    "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS, t.TABLE_TYPE FROM information_schema.TABLES t "
     "LEFT JOIN information_schema.ENGINES e ON e.ENGINE = t.ENGINE "
     "WHERE t.TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED', 'SEQUENCE') "
-    "AND t.TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')";
+    "AND CAST(t.TABLE_SCHEMA AS BINARY) NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')";
 
 std::string without_counter(std::string_view ddl) {
   constexpr std::string_view option = " AUTO_INCREMENT=";
@@ -70,7 +71,10 @@ TaskResult<Definitions> read_definitions(mysql::Connection& connection, Scope sc
   HW_ASSIGN(const mysql::Rows tables, connection.query(tables_query));
   for (int row = 0; row < tables.size(); ++row)
     if (const TableId id{tables.text(row, 0), tables.text(row, 1)}; options.stores(id))
-      HW_TRY(add_definition(connection, id, {.is_transactional = tables.text(row, 2) == "YES"}, options, definitions));
+      HW_TRY(add_definition(
+          connection, id,
+          {.is_transactional = tables.text(row, 2) == "YES", .is_sequence = tables.text(row, 3) == "SEQUENCE"}, options,
+          definitions));
   return definitions;
 }
 

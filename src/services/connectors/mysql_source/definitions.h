@@ -12,6 +12,7 @@ namespace highwater::connect::mysql_source {
 struct Definition {
   std::string ddl = {};
   bool is_transactional = true;
+  bool is_sequence = false;
   std::string charset = {};  // of a database
   std::string collation = {};
 };

@@ -41,6 +41,7 @@ Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   record.previous = parse_history_id(own["previous"].text());
   if (!record.previous) return failure("highwater.previous is not an id");
   record.release = whole_number<int>(own["release"].text()).value_or(0);
+  record.server = own["server"].text();
   record.session.sql_mode = whole_number<std::uint64_t>(own["sql_mode"].text()).value_or(0);
   record.session.explicit_defaults_for_timestamp = own["explicit_defaults_for_timestamp"].as_bool().value_or(true);
   record.session.server_charset = own["character_set_server"].text();
@@ -58,6 +59,7 @@ std::string HistoryRecord::text(std::int64_t now_ms, Json table_changes) const {
   json.add("tableChanges", std::move(table_changes));
   json.add("highwater", Json::object({{"previous", history_id_text(previous.value_or(no_history))},
                                       {"release", release},
+                                      {"server", server},
                                       {"sql_mode", session.sql_mode},
                                       {"explicit_defaults_for_timestamp", session.explicit_defaults_for_timestamp},
                                       {"character_set_server", session.server_charset},
@@ -96,7 +98,14 @@ void HistoryChain::add(std::int64_t number, HistoryId id, const HistoryRecord& r
     last_of_debezium_ = id;
     own_tail_.clear();
   }
-  if (offset_.history.empty() && record.precedes(offset_.position)) last_before_offset_ = id;
+  if (!offset_.history.empty()) return;
+  const Position& start = offset_.position;
+  if (!start.gtids && !record.server.empty() && record.server != start.server) {
+    may_miss_records_ = true;
+  } else if (record.precedes(start)) {
+    last_before_offset_ = id;
+    may_miss_records_ = false;
+  }
 }
 
 Result<HistoryChain::Selection> HistoryChain::select() const {
@@ -104,6 +113,9 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   Selection selection{.head = stored.value_or(last_before_offset_)};
   if (stored == no_history) return selection;  // the server had no databases
   if (links_.empty()) return failure("has no records of this connector");
+  if (may_miss_records_)
+    return failure("has positions of another server, which cannot be compared with the offset " +
+                   offset_.position.at.text());
   if (selection.head == no_history) return failure("begins after the offset " + offset_.position.at.text());
   HistoryId wanted = selection.head;
   for (const Link& link : std::views::reverse(links_)) {

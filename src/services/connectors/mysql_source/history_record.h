@@ -38,11 +38,13 @@ struct HistoryRecord {
   mysql_schema::Session session;
   std::optional<HistoryId> previous;  // nothing in Debezium's records
   int release = 0;                    // of the server; 0 in Debezium's records
+  std::string server;                 // Server::identity; empty in Debezium's records
 };
 
 // Takes the records of one connector in the topic's order.
 class HistoryChain {
  public:
+  // The offset's position names the server that the stream reads.
   explicit HistoryChain(Offset offset) : offset_(std::move(offset)) {}
 
   // `number` increases, like the record's offset in the topic.
@@ -69,6 +71,7 @@ class HistoryChain {
   Offset offset_;
   std::vector<Link> links_;
   HistoryId last_before_offset_ = no_history;
+  bool may_miss_records_ = false;  // a later one has a position that cannot be compared with the offset
   HistoryId last_of_debezium_ = no_history;
   std::deque<std::pair<HistoryId, Position>> own_tail_;  // our records since then, one for each position
   std::set<HistoryId> statements_of_debezium_;           // it writes a statement again after a restart

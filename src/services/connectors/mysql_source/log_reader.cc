@@ -95,6 +95,7 @@ TaskResult<> LogReader::choose_start(const Position& position) {
 TaskResult<> LogReader::check_gtids(const Position& position) {
   started_by_gtid_ = true;
   HW_ASSIGN(const Position end, read_log_end(*connection_));
+  if (server_.dialect.mariadb) skip_limit_ = end.at;
   const GtidSet missing = position.gtids->without(end.gtids.value_or(GtidSet()));
   if (missing.empty()) return {};
   return gap(
@@ -137,6 +138,9 @@ TaskResult<> LogReader::verify(const Position& position) {
 TaskResult<std::string_view> LogReader::receive(Milliseconds wait) {
   auto bytes = connection_->next_event(wait);
   if (bytes) return bytes;
+  // MySQL has no code of its own for this.
+  if (bytes.error().text.contains("with the same server_"))
+    return fatal(bytes.error().text + ". Give each connector and replica its own database.server.id");
   has_gap_ = connection_->last_error_code() == mysql::error_code::binlog_unreadable;
   return during("Reading the binlog after " + end_.text(), bytes.error());
 }

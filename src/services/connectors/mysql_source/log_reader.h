@@ -30,6 +30,8 @@ class LogReader {
   int socket() const { return connection_->socket(); }
   // It started by GTID, and the server may still be skipping transactions.
   bool started_by_gtid() const { return started_by_gtid_; }
+  // Whether MariaDB may still skip a transaction after these coordinates: each domain has its own order.
+  bool may_skip_after(const Coordinates& at) const { return skip_limit_ && at < *skip_limit_; }
   // Of the last event that is in a file. The events of a compressed transaction have those of the whole.
   const Coordinates& end() const { return end_; }
   std::uint64_t event_start() const { return event_start_; }
@@ -50,6 +52,7 @@ class LogReader {
   std::optional<mysql_binlog::Decoder> decoder_;
   Server server_;
   bool started_by_gtid_ = false;
+  std::optional<Coordinates> skip_limit_;
   bool has_gap_ = false;
   std::string_view bytes_;  // of the event that the decoder has
   Coordinates end_;

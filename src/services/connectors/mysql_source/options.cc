@@ -1,6 +1,7 @@
 #include "services/connectors/mysql_source/options.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "foundation/crypto/crc32c.h"
 
@@ -50,6 +51,8 @@ std::uint32_t read_server_id(const Config& config) {
   if (config.has("database.server.id")) return static_cast<std::uint32_t>(config.integer("database.server.id"));
   return checksum_of(config, {"topic.prefix", "database.include.list", "table.include.list"}) | 1U << 30U;
 }
+
+std::string unquoted(const std::string& table) { return replace_all(replace_all(table, "`", ""), "\"", ""); }
 
 Locking read_locking(const std::string& mode) {
   if (mode == "none") return Locking::none;
@@ -124,6 +127,8 @@ Options::Options(Config& config, std::string_view connector)
             .booleans = read_booleans(config)},
       boolean_columns(config, "boolean.selector") {
   if (snapshot_mode == "schema_only_recovery") snapshot_mode = "recovery";
+  for (auto& [table, query] : std::exchange(snapshot_queries, {})) snapshot_queries[unquoted(table)] = std::move(query);
+  for (std::string& table : signal_tables) table = unquoted(table);
 }
 
 bool Options::captures_database(const std::string& database) const {

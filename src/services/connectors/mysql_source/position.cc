@@ -53,10 +53,10 @@ Json Position::to_json() const {
 Result<Offset> Offset::from_json(const Json& json) {
   Offset offset;
   HW_ASSIGN(offset.position, Position::from_json(json));
-  // Debezium leaves "snapshot" in the offset of the last row.
+  // Debezium leaves "snapshot" in the offset of the last row. During a signal's snapshot, the position is the stream's.
   const std::string& snapshot = json["snapshot"].text();
   offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && snapshot != "INCREMENTAL" &&
-                          json["snapshot_completed"].text() != "true";
+                          snapshot != "BLOCKING" && json["snapshot_completed"].text() != "true";
   if (json["checksum"].as_int() != position_checksum(json)) return offset;
   Position& position = offset.position;
   if (json.contains("gtids") && !position.gtids) position.gtids.emplace();

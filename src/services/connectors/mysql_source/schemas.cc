@@ -11,7 +11,8 @@ namespace highwater::connect::mysql_source {
 using mysql_schema::Catalog;
 using mysql_schema::Effect;
 
-TaskResult<> Schemas::recover(const Offset& offset) {
+TaskResult<> Schemas::recover(Offset offset) {
+  offset.position.server = server_.identity;
   catalog_ = Catalog(server_.dialect);
   tables_.clear();
   return history_.recover(offset, catalog_);
@@ -46,9 +47,13 @@ TaskResult<> Schemas::add(const TableId& id, const std::string& ddl, const Posit
     return fatal(fmt::format("The definition of {} cannot be read: {}", id.to_string(),
                              effect ? catalog_.why_unknown(id) : effect.error().text));
   if (!effect) return {};
-  return history_.append(
-      {.position = position, .is_snapshot = true, .ddl = ddl, .session = session, .release = server_.dialect.version},
-      effect->changes);
+  return history_.append({.position = position,
+                          .is_snapshot = true,
+                          .ddl = ddl,
+                          .session = session,
+                          .release = server_.dialect.version,
+                          .server = server_.identity},
+                         effect->changes);
 }
 
 // A table that the history has must be followed, even if the filters no longer admit it.
@@ -78,9 +83,12 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
   effect = catalog_.apply(statement.sql, statement.session);
   if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
   for (const TableId& id : changed_tables(*effect)) tables_.erase(id);
-  HW_TRY(history_.append(
-      {.position = after, .ddl = statement.sql, .session = statement.session, .release = server_.dialect.version},
-      effect->changes));
+  HW_TRY(history_.append({.position = after,
+                          .ddl = statement.sql,
+                          .session = statement.session,
+                          .release = server_.dialect.version,
+                          .server = server_.identity},
+                         effect->changes));
   HW_TRY(history_.flush());
   return std::move(*effect);
 }

@@ -20,7 +20,7 @@ class Schemas {
       : server_(server), options_(options), context_(context), history_(options, context), catalog_(server.dialect) {}
 
   // One of these three comes first.
-  TaskResult<> recover(const Offset& offset);
+  TaskResult<> recover(Offset offset);
   // Begins a new history with the definitions, which are those at `position`.
   TaskResult<> reset(const Definitions& definitions, const Position& position);
   // The same with the server's present ones. Fails if a captured table was changed since `position`.

@@ -23,7 +23,12 @@ Snapshot::Snapshot(View view, const Server& server, const Options& options, Sour
       origin_{.time_us = capture::wall_clock_us(),
               .snapshot = Value::string("true"),
               .file = Value::string(view_.position.at.file),
-              .position = view_.position.at.position} {}
+              .position = view_.position.at.position} {
+  for (const auto& [table, query] : options.snapshot_queries)
+    if (!view_.tables.empty() && std::ranges::count(view_.tables, table, &TableId::to_string) == 0)
+      context.log().warn("snapshot.select.statement.overrides has no effect for {}, which the snapshot does not read",
+                         table);
+}
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
   origin_.now_us = capture::wall_clock_us();

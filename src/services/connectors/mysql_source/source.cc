@@ -75,24 +75,28 @@ class BinlogSource final : public SourceTask {
     if (json.is_null()) return std::nullopt;
     auto offset = Offset::from_json(json);
     if (!offset) return fatal("The connector's offset cannot be read: " + offset.error().text);
-    // Debezium stores such an offset before its schema history is complete.
-    if (offset->is_in_snapshot && offset->history.empty()) return std::nullopt;
     return std::move(*offset);
   }
 
   // False if the offset is given up. After a repeated snapshot, the stream still starts at the offset, so that no
   // delete is missed.
   TaskResult<bool> resume(mysql::Connection& connection, const Offset& stored) {
+    if (stored.is_in_snapshot && !reads_rows()) HW_TRY(abandon_snapshot());
     LogReader log(options_, context_);
     if (const auto started = log.start(stored.position, LogReader::Role::replica); !started) {
       if (!log.has_gap()) return std::unexpected(started.error());
       if (!may_repeat_snapshot() && options_.snapshot_mode != "always" && !(stored.is_in_snapshot && reads_rows()))
         return std::unexpected(on_gap(started.error()).error());
-      context_.log().warn("Taking a new snapshot, which does not show deleted rows. {}", started.error().text);
-      return false;
+      return give_up_offset(started.error());
     }
     offset_ = stored;
-    HW_TRY(options_.snapshot_mode == "recovery" ? rebuild_history(connection) : schemas_->recover(offset_));
+    // Debezium stores such an offset before its schema history is complete.
+    const bool lacks_history = stored.is_in_snapshot && stored.history.empty();
+    const bool rebuilds = lacks_history || options_.snapshot_mode == "recovery";
+    if (const auto known = rebuilds ? rebuild_history(connection) : schemas_->recover(offset_); !known) {
+      if (!lacks_history || !reads_rows() || known.error().is_retriable()) return std::unexpected(known.error());
+      return give_up_offset(known.error());
+    }
     offset_.history = schemas_->history_head();
     offset_.is_in_snapshot = reads_rows() && (stored.is_in_snapshot || options_.snapshot_mode == "always");
     owes_first_offset_ = offset_.history != stored.history;
@@ -103,6 +107,20 @@ class BinlogSource final : public SourceTask {
       HW_TRY(begin_stream(std::move(log)));
     }
     return true;
+  }
+
+  bool give_up_offset(const TaskError& cause) const {
+    context_.log().warn("Taking a new snapshot, which does not show deleted rows. {}", cause.text);
+    return false;
+  }
+
+  TaskResult<> abandon_snapshot() const {
+    if (options_.snapshot_mode == "recovery" || options_.reads_whole_binlog)
+      return fatal(
+          "The connector's snapshot did not finish, and this snapshot.mode cannot repeat it; use initial, and reset "
+          "the connector's offsets if the schema history is lost");
+    context_.log().warn("The connector's snapshot did not finish, and snapshot.mode=no_data reads no further rows");
+    return {};
   }
 
   // The mode may have been left on after an earlier recovery.

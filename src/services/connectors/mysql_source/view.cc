@@ -25,7 +25,7 @@ bool is_denied(const mysql::Connection& connection) {
 std::vector<TableId> tables_to_read(const Definitions& definitions, const Options& options) {
   std::vector<TableId> tables;
   for (const auto& [id, definition] : definitions)
-    if (!id.table.empty() && options.captures(id) && !definition.ddl.contains("SEQUENCE=1") &&
+    if (!id.table.empty() && options.captures(id) && !definition.is_sequence &&
         (options.snapshot_tables.empty() || options.snapshot_tables.matches(id.to_string())))
       tables.push_back(id);
   return tables;
