@@ -85,14 +85,16 @@ class Signals(CaptureTest):
         self.assertEqual(self.rows("refunds", 1), [("r", {"id": 1})])
 
     def test_a_table_starts_again_when_another_takes_its_name(self):
-        self.database.sql("CREATE TABLE swapped (id int PRIMARY KEY, n int); CREATE TABLE spare LIKE swapped")
-        self.fill("swapped", 30)
-        self.fill("spare", 35, "{n}, 1")
-        self.listen("swapped")
-        with contextlib.ExitStack() as later, self.held_chunk("swapped", 15):
-            later.enter_context(self.in_background("RENAME TABLE swapped TO retired, spare TO swapped"))
-            self.wait_for_state("Waiting for table metadata lock")
-        self.assertEqual([row["id"] for _, row in self.all_rows("swapped") if row["n"] == 1], list(range(1, 36)))
+        for name, only_captured in (("swapped", "false"), ("replaced", "true")):
+            self.database.sql(f"CREATE TABLE {name} (id int PRIMARY KEY, n int); CREATE TABLE spare LIKE {name}")
+            self.fill(name, 30)
+            self.fill("spare", 35, "{n}, 1")
+            self.listen(name, config={"schema.history.internal.store.only.captured.tables.ddl": only_captured})
+            with contextlib.ExitStack() as later, self.held_chunk(name, 15):
+                later.enter_context(self.in_background(f"RENAME TABLE {name} TO {name}_retired, spare TO {name}"))
+                self.wait_for_state("Waiting for table metadata lock")
+            self.assertEqual([row["id"] for _, row in self.all_rows(name) if row["n"] == 1], list(range(1, 36)))
+        self.wait_for_log("RENAME TABLE has changed the rows of shop.replaced")
 
     def test_the_stream_passes_a_slow_chunk_whose_rows_then_overwrite_no_change(self):
         self.database.sql("CREATE TABLE slow (id int PRIMARY KEY, n int)")

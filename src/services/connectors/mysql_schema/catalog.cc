@@ -296,7 +296,10 @@ class Interpreter {
 
   void rename_table(const TableId& from, const TableId& to) {
     // It may be a view or a temporary table. For another table, the first row event finds no definition.
-    if (!entry(from)) return;
+    if (!entry(from)) {
+      effect_.unlogged_by = "RENAME TABLE";
+      return effect_.unlogged_rows.push_back(to);
+    }
     const Entry old = *entry(from);
     forget(from);
     if (!old.table) return lose(to, old.cause);

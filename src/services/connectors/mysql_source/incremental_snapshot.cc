@@ -120,10 +120,10 @@ void IncrementalSnapshot::on_statement(const mysql_schema::Effect& effect) {
   const auto is_read = [&](const TableId& id) { return id.to_string() == table_name(); };
   bool is_changed = std::ranges::any_of(effect.tables, is_read) || std::ranges::any_of(effect.unlogged_rows, is_read);
   for (const mysql_schema::TableChange& change : effect.changes) {
-    if (!is_read(change.id)) continue;
+    if (!is_read(change.id) && !(change.previous_id && is_read(*change.previous_id))) continue;
     is_changed = true;
-    if (change.kind != mysql_schema::TableChange::Kind::create && !change.previous_id) continue;
-    // Another table has taken the name.
+    if (change.kind == mysql_schema::TableChange::Kind::alter && !change.previous_id) continue;
+    // The name passes to another table, which the history may not have.
     queue_.progress = {};
     has_changed_ = true;
   }
