@@ -126,7 +126,7 @@ std::string with_zero_sign(const Column& column, std::string bound, char sign_by
 void write_statistics(ThriftStruct out, const Column& column, const Statistics& statistics, std::size_t bound_bytes) {
   out.i64(3, statistics.nulls);
   // Readers that do not know nan_count and sort NaN last would skip a row group with bounds that leave it out.
-  if (statistics.has_bounds && statistics.nans == 0) {
+  if (statistics.has_usable_bounds(column) && statistics.nans == 0) {
     const std::string lower = shortened_lower_bound(column, statistics.min, bound_bytes);
     const auto upper = shortened_upper_bound(column, statistics.max, bound_bytes);
     if (upper && upper->size() <= max_statistic_bytes && lower.size() <= max_statistic_bytes) {

@@ -71,9 +71,14 @@ void Statistics::merge(const Column& column, const Statistics& other, std::size_
   widen(column, other.max, bound_bytes);
 }
 
+// Iceberg's Java library compares UUIDs as signed numbers, and would skip rows within a range (its issue 14216).
+bool Statistics::has_usable_bounds(const Column& column) const {
+  return has_bounds && (column.node->kind != Kind::uuid || min == max);
+}
+
 ColumnMetrics Statistics::metrics(const Column& column, std::size_t bound_bytes) const {
   ColumnMetrics result{.column = &column, .values = values, .nulls = nulls, .nans = nans};
-  if (!has_bounds) return result;
+  if (!has_usable_bounds(column)) return result;
   const bool is_decimal = column.node->kind == Kind::decimal;
   result.lower = is_decimal ? shortest_decimal(column, min) : shortened_lower_bound(column, min, bound_bytes);
   result.upper = is_decimal ? shortest_decimal(column, max) : shortened_upper_bound(column, max, bound_bytes);

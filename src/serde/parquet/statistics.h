@@ -26,6 +26,7 @@ struct Statistics {
   void widen(const Column& column, std::string_view value, std::size_t bound_bytes);
   void merge(const Column& column, const Statistics& other, std::size_t bound_bytes);
   // All but `bytes`.
+  bool has_usable_bounds(const Column& column) const;
   ColumnMetrics metrics(const Column& column, std::size_t bound_bytes) const;
 };
 

@@ -39,7 +39,7 @@ struct ColumnMetrics {
   std::int64_t nans = 0;
   // In Iceberg's single-value serialization: numbers little-endian, decimals big-endian in the fewest bytes. NaN is
   // left out, and -0.0 is less than 0.0. A shortened bound still is a bound, and UTF-8 if the column is. Nothing if
-  // there is no value, or no upper bound within bound_bytes.
+  // there is no value, no upper bound within bound_bytes, or more than one distinct UUID.
   std::optional<std::string> lower = {};
   std::optional<std::string> upper = {};
 };

@@ -123,6 +123,12 @@ TEST_CASE("bounds leave out NaN and order the zeros and negative decimals") {
   }
 }
 
+TEST_CASE("only equal UUIDs have bounds") {
+  const Value low = Value::bytes(std::string(16, '\x10')), high = Value::bytes(std::string(16, '\xf0'));
+  CHECK(metrics_of({.kind = Kind::uuid}, {low, low}).upper == low.as_string());
+  CHECK(!metrics_of({.kind = Kind::uuid}, {low, high}).lower);
+}
+
 TEST_CASE("shortened bounds still enclose the value and stay UTF-8") {
   const auto bounds = [](Kind kind, const char* text) {
     const ColumnMetrics metrics = metrics_of({.kind = kind}, {Value::bytes(text)});

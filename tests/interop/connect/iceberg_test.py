@@ -9,6 +9,7 @@ import os
 import random
 import re
 import signal
+import subprocess
 import sys
 import threading
 import unittest
@@ -26,6 +27,7 @@ from waiting import PATIENCE  # noqa: E402
 use_readers()
 
 import pyarrow  # noqa: E402
+import pyarrow.parquet  # noqa: E402
 from pyiceberg import expressions  # noqa: E402
 
 WITH_SCHEMAS = {"value.converter.schemas.enable": "true"}
@@ -204,6 +206,22 @@ class Tables(Test):
         self.assert_numbers([0, 2**40])
         self.assertEqual([(str(field.field_type), field.required) for field in self.load().schema().fields], [("long", True), ("double", False), ("string", False)])
 
+    def test_nested_fields_evolve_even_if_they_are_null(self):
+        """Issues 15344, 15395 and 17555 of apache/iceberg."""
+        def record(n, name, value):
+            inner = {"type": "struct", "fields": [{"field": name, "type": "int32"}]}
+            return envelope({"n": logical("int64", "Timestamp"), "key": inner, "list": {"type": "array", "items": inner},
+                             "map": {"type": "map", "optional": True, "keys": {"type": "string"}, "values": inner}},
+                            {"n": n, "key": {name: 1}, "list": [{name: 2}], "map": value})
+
+        self.create_table({"n": "long"})
+        self.produce([record(0, "a", {"k": {"a": 3}}), record(1, "b", None)])
+        self.create_sink(WITH_SCHEMAS | {"iceberg.tables.schema-force-optional": "true"})
+        self.wait_for_rows(2)
+        self.assertEqual(sorted(self.catalog.duckdb_rows(self.table), key=lambda row: row["n"]),
+                         [{"n": 0, "key": {"a": 1, "b": None}, "list": [{"a": 2, "b": None}], "map": {"k": {"a": 3, "b": None}}},
+                          {"n": 1, "key": {"a": None, "b": 1}, "list": [{"a": None, "b": 2}], "map": None}])
+
     def test_without_evolution_a_new_field_needs_a_column(self):
         self.create_table({"n": "long"})
         self.create_sink({"iceberg.tables.evolve-schema-enabled": "false"})
@@ -266,6 +284,64 @@ class Tables(Test):
               f"{int(summary['total-files-size']) >> 20} MiB")
         self.assertLess(peak_mib() - idle, 160)
         self.assertEqual([row["n"] for row in sorted(self.catalog.duckdb_rows(self.table, "key = 7"), key=lambda row: row["n"])], list(range(7, count, 1000)))
+
+
+class JavaLibrary(Test):
+    def setUp(self):
+        super().setUp()
+        source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "IcebergClient.java")
+        command = ["timeout", str(10 * PATIENCE), "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", self.catalog.class_path]
+        self.client = self.enterContext(subprocess.Popen([*command, source, self.catalog.url], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8"))
+        self.rows, self.draw = [], random.Random(1)
+
+    def java(self, command, *arguments):
+        print(command, self.table, *arguments, sep="\t", file=self.client.stdin, flush=True)
+        words = self.client.stdout.readline().split()
+        self.assertEqual(words[:1], ["ok"])
+        return words[1:]
+
+    def append(self, commits):
+        """Each has two files of three rows."""
+        draw = self.draw
+        for _ in range(commits):
+            for _ in range(2):
+                shared = {"tenant": str(uuid.UUID(int=draw.getrandbits(128))), "price": f"{draw.randrange(-999, 999)}.25",
+                          "time": (EPOCH + datetime.timedelta(hours=draw.randrange(-10**5, 10**6))).replace(tzinfo=UTC).isoformat()}
+                for _ in range(3):
+                    self.rows.append(shared | {"n": len(self.rows), "id": str(uuid.UUID(int=draw.getrandbits(128))),
+                                               "text": "".join(draw.choices("aü\uffee😀", k=20))})
+            self.produce(self.rows[-6:])
+            self.wait_for_rows(len(self.rows))
+
+    def check_plans(self):
+        for row in self.rows[::5]:
+            own, = self.java("plan", "n", row["n"])
+            for column, value in row.items():
+                with self.subTest(column):
+                    self.assertIn(own, self.java("plan", column, value))
+
+    def test_it_plans_and_maintains_a_table_between_appends(self):
+        self.create_table({"n": "long", "tenant": "uuid", "id": "uuid", "text": "string", "time": "timestamptz", "price": "decimal(9, 2)"},
+                          [("tenant", "identity"), ("time", "day"), ("price", "truncate[50]")], {"commit.manifest.min-count-to-merge": "3"})
+        self.create_sink()
+        self.append(2)
+        path, deletes = self.java("plan", "n", 0)[0].removesuffix(",0"), f"{self.catalog.warehouse}/deletes.parquet"
+        fields = [pyarrow.field(name, kind, False, {"PARQUET:field_id": str(number)})
+                  for name, kind, number in (("file_path", pyarrow.string(), 2147483546), ("pos", pyarrow.int64(), 2147483545))]
+        pyarrow.parquet.write_table(pyarrow.table([[path], [0]], schema=pyarrow.schema(fields)), deletes)
+        self.java("delete", 0, deletes)
+        self.append(2)
+        self.java("expire")
+        self.check_plans()
+        self.java("partition", "tenant")
+        self.append(1)
+        self.java("rewrite")
+        self.java("expire")
+        self.append(3)
+        self.java("expire")
+        self.check_plans()
+        self.assertEqual(self.java("plan", "n", 0), [f"{path},1"])
+        self.assertEqual(sorted(row["n"] for row in self.catalog.duckdb_rows(self.table)), list(range(1, len(self.rows))))
 
 
 class ExactlyOnce(Test):

@@ -169,7 +169,7 @@ def check_statistics(leaf, cells, chunk, limit, counts):
     assert (chunk.num_values, statistics.null_count) == (len(cells), cells.count(None)), leaf
     encodings = set(chunk.encodings) - {"RLE"}
     counts["chunks " + ("with a dictionary and plain pages" if len(encodings) == 2 else "plain" if encodings == {"PLAIN"} else "with a dictionary")] += 1
-    if not keys or len(keys) + cells.count(None) < len(cells):
+    if not keys or len(keys) + cells.count(None) < len(cells) or (leaf.kind == "uuid" and len(set(keys)) > 1):
         assert not statistics.has_min_max, leaf
     elif not statistics.has_min_max:
         assert len(max(keys)) > limit and (limit == 1 or max(keys)[0] in b"\xf4\xff"), leaf
@@ -211,7 +211,7 @@ def check_metadata(schema, rows, metadata, metrics, limit, counts):
         cells, keys = whole[index], sort_keys(leaf, whole[index])
         nulls = cells.count(None)
         assert [column[name] for name in ("bytes", "values", "nulls", "nans")] == [sizes[index], len(cells), nulls, len(cells) - nulls - len(keys)], leaf
-        if keys:
+        if keys and (leaf.kind != "uuid" or len(set(keys)) == 1):
             check_bounds(leaf, keys, decoded_bound(leaf, column["lower"]), decoded_bound(leaf, column["upper"]), limit)
         else:
             assert column["lower"] is column["upper"] is None, leaf

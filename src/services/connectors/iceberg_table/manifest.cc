@@ -185,7 +185,7 @@ void ManifestWriter::add(const DataFile& file) {
 
 Result<void> ManifestWriter::add_existing(const ManifestFile& manifest, std::string_view content) {
   HW_ASSIGN(RecordReader reader, RecordReader::open(content));
-  if (reader.schema_json() != avro_schema_ || !manifest.partitions || manifest.partitions->size() != ranges_.size())
+  if (reader.schema_json() != avro_schema_ || (manifest.partitions && manifest.partitions->size() != ranges_.size()))
     return failure("it has another schema than its name says");
   std::int64_t files = 0;
   for (;; ++files) {
@@ -211,7 +211,8 @@ Result<void> ManifestWriter::add_existing(const ManifestFile& manifest, std::str
   if (files != manifest.added_files + manifest.existing_files)
     return failure("it has another number of entries than the manifest list says");
   totals_.existing_files += files;
-  for (std::size_t index = 0; index < ranges_.size(); ++index) {
+  has_ranges_ = has_ranges_ && manifest.partitions;
+  for (std::size_t index = 0; has_ranges_ && index < ranges_.size(); ++index) {
     const PartitionSummary& summary = (*manifest.partitions)[index];
     ranges_[index].has_null |= summary.contains_null;
     ranges_[index].has_nan |= summary.contains_nan.value_or(true);
@@ -229,14 +230,18 @@ ManifestFile ManifestWriter::finish() {
   ManifestFile manifest = totals_;
   manifest.length = static_cast<std::int64_t>(file_.size());
   manifest.spec_id = spec_.id;
-  manifest.partitions.emplace();
+  if (!has_ranges_) return manifest;
+  std::vector<PartitionSummary> summaries;
   for (std::size_t index = 0; index < ranges_.size(); ++index) {
     const Range& range = ranges_[index];
+    // Java orders UUIDs as signed numbers, and takes a summary without bounds for one of nulls.
+    if (spec_.fields[index].result.kind == Kind::uuid && range.lower != range.upper) return manifest;
     const auto bound = [&](const Value& value) {
       return value.is_null() ? std::nullopt : std::optional(to_bound(spec_.fields[index].result, value));
     };
-    manifest.partitions->push_back({range.has_null, range.has_nan, bound(range.lower), bound(range.upper)});
+    summaries.push_back({range.has_null, range.has_nan, bound(range.lower), bound(range.upper)});
   }
+  manifest.partitions = std::move(summaries);
   return manifest;
 }
 

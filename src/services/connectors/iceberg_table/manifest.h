@@ -60,6 +60,7 @@ class ManifestWriter {
   std::string file_;
   ManifestFile totals_{.min_sequence_number = INT64_MAX};
   std::vector<Range> ranges_;  // of the fields of spec_
+  bool has_ranges_ = true;     // false once a manifest without partition summaries was added
 };
 
 }  // namespace highwater::connect::iceberg

@@ -54,6 +54,17 @@ TEST_CASE("empty structs and values without a schema become JSON") {
         R"(/f/list/element={"x":1} plain)");
 }
 
+// Issue 339 of kafka-connect-storage-cloud, and issue 511 of kafka-connect-hdfs.
+TEST_CASE("a list may have nulls, and a column of nulls keeps its type") {
+  const Schema optional_text = Schema(Type::string).optional();
+  CHECK(column_of(Schema::array(optional_text), Value::array({text, Value()})) == "/f/list/element=x avro");
+  const auto layout = *ParquetLayout::create(Schema::structure({{"f", optional_text}}), {});
+  auto writer = layout->open_writer();
+  std::string file;
+  REQUIRE(writer.append(Value::structure({Value()}), file));
+  CHECK(writer.finish(file).columns[0].column->type == serde::parquet::PhysicalType::byte_array);
+}
+
 TEST_CASE("a default replaces only a required null") {
   const Schema with_default = Schema(Type::string).with_default(text);
   CHECK(column_of(with_default, {}) == "/f=x avro");
