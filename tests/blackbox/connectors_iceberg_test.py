@@ -175,6 +175,58 @@ class Iceberg(unittest.TestCase):
         self.lab.create_sink("restored", sink(catalog.url) | {"consumer.override.group.id": "from-the-start"})
         self.assertIn("another record for offset 2", self.lab.wait_for_failure("restored"))
 
+    def test_skipped_records_that_cannot_be_compared_give_a_warning(self):
+        table = Table(f"file://{self.platform.folder}")
+        self.feed("compared", sink(self.mock(table).url))
+        self.wait_for_rows(table, 3)
+        self.lab.delete_all()
+        self.lab.produce("compared", [("k", None), ("k", {"n": 4})])
+        summary, properties = table.metadata["snapshots"][0]["summary"], table.metadata["properties"]
+        summary["highwater.offsets.compared"] = summary["highwater.offsets.compared"].replace('"0":3', '"0":4')
+        properties.clear()
+        self.lab.create_sink("compared", sink(self.mock(table).url) | {"consumer.override.group.id": "compared-again"})
+        self.wait_for_rows(table, 4)
+        self.assertIn("no longer has the last record of the table a.b.t at offset 3", self.lab.worker.output)
+
+    def test_a_route_with_blanks_names_no_table(self):
+        table = Table(f"file://{self.platform.folder}")
+        self.lab.produce("blanks", [("k", {"n": n, "to": to}) for n, to in enumerate(("a.b.t", "a.b.t ", "a. .b.t", " . ", "a.b.t"))])
+        self.lab.create_sink("blanks", sink(self.mock(table).url) | {
+            "iceberg.tables": "", "iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "to", "errors.tolerance": "all",
+            "highwater.iceberg.unknown.fields": "ignore", "errors.deadletterqueue.topic.name": "blanks-refused"})
+        self.wait_for_rows(table, 2)
+        self.assertEqual(len(self.lab.refused_keys("blanks", 3)), 3)
+
+    def test_the_catalog_cannot_replace_the_token_endpoint(self):
+        table, issuer = Table(f"file://{self.platform.folder}"), self.mock((200, {"access_token": "t"}))
+        catalog = self.mock(table, (COMMIT, (401, "")))
+        catalog.faults.append(("config", (200, {"overrides": {"prefix": "my/lake", "oauth2-server-uri": f"{catalog.url}/v1/oauth/tokens"}})))
+        self.feed("issuer", sink(catalog.url) | {"iceberg.catalog.credential": "client:hunter2", "iceberg.catalog.oauth2-server-uri": issuer.url})
+        self.wait_for_rows(table, 3)
+        self.assertEqual((len(issuer.requests), table.tokens), (2, 0))
+
+    def test_a_catalog_that_is_restored_from_a_backup_fails_the_task(self):
+        table = Table(f"file://{self.platform.folder}")
+        config = sink(self.mock(table).url)
+        self.feed("backup", config)
+        self.wait_for_rows(table, 3)
+        backup = dict(table.metadata)
+        self.lab.produce("backup", numbered(3))
+        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "backup") == [{"kafka_offset": 6}])
+        table.metadata = dict(backup)
+        self.lab.produce("backup", numbered(3))
+        self.assertIn("restored from a backup", self.lab.wait_for_failure("backup"))
+        self.lab.worker.put(path_of("backup", "stop"))
+        wait_for_states(self.lab.worker, "backup", "STOPPED")
+        self.lab.worker.delete(path_of("backup", "offsets"))
+        self.lab.worker.put(path_of("backup", "resume"))
+        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "backup") == [{"kafka_offset": 9}])
+        self.assertEqual(table.rows, 9)
+        self.lab.delete_all()
+        table.metadata = dict(backup)
+        self.feed("backup", config)
+        self.lab.wait("the warning", lambda: "has no rows for offsets 3 to 8" in self.lab.worker.output)
+
 
 if __name__ == "__main__":
     unittest.main()

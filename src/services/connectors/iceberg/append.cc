@@ -36,10 +36,6 @@ Json snapshot_json(const TableMetadata& base, const Snapshot& snapshot) {
   return json;
 }
 
-std::unexpected<TaskError> unreadable(const std::string& path, const Failure& cause) {
-  return fatal(fmt::format("Cannot read {}: {}", path, cause.text));
-}
-
 }  // namespace
 
 Append::Append(CatalogTable& table, DataFiles& files, std::string branch, ManifestFile manifest)
@@ -49,7 +45,7 @@ TaskResult<std::vector<ManifestFile>> Append::manifests_of(const Snapshot& paren
   if (parent.manifest_list.empty()) return fatal(fmt::format("The snapshot {} has no manifest list", parent.id));
   HW_ASSIGN(const std::string content, table_.read_file(parent.manifest_list));
   auto manifests = read_manifest_list(content);
-  if (!manifests) return unreadable(parent.manifest_list, manifests.error());
+  if (!manifests) return fatal(fmt::format("Cannot read {}: {}", parent.manifest_list, manifests.error().text));
   return std::move(*manifests);
 }
 
@@ -61,21 +57,22 @@ TaskResult<> Append::merge_small_manifests(const std::vector<ManifestFile>& mani
 
   const FileLayout& layout = files_.layout();
   std::vector<const ManifestFile*> small;
+  const std::string suffix = files_.manifest_suffix();
   for (const ManifestFile& manifest : manifests)
-    if (manifest.path.ends_with(files_.manifest_suffix()) && manifest.length < layout.manifest_bytes / 2)
-      small.push_back(&manifest);
+    if (manifest.path.ends_with(suffix) && manifest.length < layout.manifest_bytes / 2) small.push_back(&manifest);
   if (small.size() < 2 || std::ssize(small) + 1 < layout.merge_count) return {};
   ManifestWriter writer(layout.schema, layout.spec);
   Merge merge;
   for (const ManifestFile* manifest : small) {
     HW_ASSIGN(const std::string content, table_.read_file(manifest->path));
     if (const auto added = writer.add_existing(*manifest, content); !added)
-      return unreadable(manifest->path, added.error());
+      return fatal(fmt::format("Cannot merge {}: {}. Rewrite the table's manifests, or set {}=false", manifest->path,
+                               added.error().text, "iceberg.tables.write-props.commit.manifest-merge.enabled"));
     merge.sources.insert(manifest->path);
     if (merge.sources.size() == max_merged_manifests || std::cmp_greater(writer.bytes(), layout.manifest_bytes)) break;
   }
   merge.result = writer.finish();
-  merge.result.path = fmt::format("{}/{}{}", layout.metadata_path, unique_name(), writer.name_suffix());
+  merge.result.path = fmt::format("{}/{}{}", layout.metadata_path, unique_name(), suffix);
   HW_TRY(table_.write_file(merge.result.path, writer.content()));
   merge_ = std::move(merge);
   return {};

@@ -96,12 +96,17 @@ TaskResult<ManifestFile> DataFiles::finish() {
   while (!open_.empty()) HW_TRY(complete(open_.begin()->first));
   ManifestFile manifest = manifest_.finish();
   if (manifest_path_.empty()) {
-    std::string path = fmt::format("{}/{}{}", layout_->metadata_path, unique_name(), manifest_.name_suffix());
+    std::string path = fmt::format("{}/{}{}", layout_->metadata_path, unique_name(), manifest_suffix());
     HW_TRY(table_.write_file(path, manifest_.content()));
     stored_.push_back(manifest_path_ = std::move(path));
   }
   manifest.path = manifest_path_;
   return manifest;
+}
+
+// Spark's rewrite_table_path keeps the name of a manifest, but gives it another Avro schema.
+std::string DataFiles::manifest_suffix() const {
+  return fmt::format("-{:08x}{}", static_cast<std::uint32_t>(murmur3(layout_->metadata_path)), manifest_.name_suffix());
 }
 
 bool DataFiles::is_full() const { return stored_.size() >= max_files || manifest_.bytes() >= max_manifest_bytes; }

@@ -50,7 +50,8 @@ class DataFiles {
   // It should be committed, so that its manifest stays small.
   bool is_full() const;
   const FileLayout& layout() const { return *layout_; }
-  const std::string& manifest_suffix() const { return manifest_.name_suffix(); }
+  // Ends the names of the manifests that can be merged with this one.
+  std::string manifest_suffix() const;
   std::int64_t file_bytes() const { return file_bytes_; }
 
  private:

@@ -206,12 +206,15 @@ void validate_sink(Config& config) {
 
 Result<void> check_table_name(std::string_view name) {
   constexpr std::size_t max_bytes = 255;
-  // Catalogs make a path of the name.
-  if (name.size() <= max_bytes && name.contains('.') && !name.starts_with('.') && !name.ends_with('.') &&
-      !name.contains("..") && !name.contains('/') && printable(name) == name)
+  // Catalogs make a path of the name. Blanks around a level are trimmed, so they would give a table a second name.
+  const std::string dotted = fmt::format(".{}.", name);
+  if (name.size() <= max_bytes && name.contains('.') && !dotted.contains("..") && !dotted.contains(". ") &&
+      !dotted.contains(" .") && !name.contains('/') && printable(name) == name)
     return {};
-  return failure(fmt::format("'{}' is no table name: expected NAMESPACE.TABLE in at most {} bytes, without slashes",
-                             printable(name.substr(0, max_bytes)), max_bytes));
+  return failure(
+      fmt::format("'{}' is no table name: expected NAMESPACE.TABLE in at most {} bytes, without slashes "
+                  "and without blanks around its parts",
+                  printable(name.substr(0, max_bytes)), max_bytes));
 }
 
 Properties settings_below(const Config& config, std::string_view prefix) {
@@ -233,6 +236,7 @@ TableOptions TableOptions::of(const Config& config, const std::string& name) {
       .branch = branch.empty() ? "main" : branch,
       .partition_by = parse_partition_terms(config.text(key("partition-by"))).value_or(std::vector<PartitionTerm>()),
       .id_columns = config.list(key("id-columns")),
+      .is_routed = config.has(route_key),
       .creates = config.flag("iceberg.tables.auto-create-enabled"),
       .evolves = config.flag("iceberg.tables.evolve-schema-enabled"),
       .rows = {.ignores_case = config.flag("iceberg.tables.schema-case-insensitive"),

@@ -19,6 +19,8 @@ std::int64_t steady_ms() {
   return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
+bool has_tls(std::string_view url) { return http::to_lower(url).starts_with("https:"); }
+
 // 419 is the specification's status for an expired token.
 bool refuses_login(int status) { return status == 401 || status == 419; }
 
@@ -43,10 +45,14 @@ TaskResult<> RestSession::connect() {
   if (!body || !body->is_object())
     return fatal("The response to /v1/config is no JSON object; check iceberg.catalog.uri");
   Properties merged = to_properties((*body)["overrides"]);
+  // The client's secret is for the endpoint that the user has named.
+  if (!setting("oauth2-server-uri").empty()) merged.erase("oauth2-server-uri");
   merged.insert(settings_.begin(), settings_.end());
   merged.merge(to_properties((*body)["defaults"]));
   const std::string url = web::without_final_slashes(trimmed_value(merged, "uri"));
-  if (http::to_lower(given_url).starts_with("https:") && !http::to_lower(url).starts_with("https:"))
+  const std::string_view issuer =
+      setting("oauth2-server-uri").empty() ? trimmed_value(merged, "oauth2-server-uri") : "";
+  if (has_tls(given_url) && (!has_tls(url) || (!issuer.empty() && !has_tls(issuer))))
     return fatal("The catalog's configuration names a URL without TLS, although iceberg.catalog.uri has TLS");
   settings_ = std::move(merged);
   const std::string prefix = web::without_final_slashes(setting("prefix"));

@@ -388,5 +388,39 @@ TEST_CASE("more partitions than fit in memory become more files of one commit") 
   }
 }
 
+TEST_CASE("open files are written again if their table can no longer read them") {
+  World world{.random = Random(1)};
+  const Config config = config_of({{"iceberg.tables.dynamic-enabled", "true"}});
+  Runner runner(world, config, {{"t", 0}});
+  world.produce(0, "db.a");
+  runner.put(1);
+  Json& table = world.tables["db.a"];
+  const auto replace = [&](std::string_view from, std::string_view to) {
+    std::string text = table.dump();
+    table = Json::parse(text.replace(text.find(from), from.size(), to)).value();
+  };
+  SUBCASE("a column has another type") { replace(R"("string")", R"("binary")"); }
+  SUBCASE("the partition spec is removed") {
+    replace(R"("spec-id":0)", R"("spec-id":1)");
+    table.set("default-spec-id", 1);
+  }
+  runner.commit();
+  CHECK(table["snapshots"].size() == 0);
+  CHECK(world.files.empty());
+}
+
+TEST_CASE("manifests that were copied to another location are not merged") {
+  World world{.random = Random(1)};
+  const Config config = config_of({{"iceberg.tables.dynamic-enabled", "true"}});
+  Runner runner(world, config, {{"t", 0}});
+  for (int commit = 0; commit < 4; ++commit) {
+    if (commit == 3) world.tables["db.a"].set("location", "moved");
+    world.produce(0, "db.a");
+    runner.put(1);
+    runner.commit();
+  }
+  CHECK(world.manifests("db.a").size() == 4);
+}
+
 }  // namespace
 }  // namespace highwater::connect::iceberg

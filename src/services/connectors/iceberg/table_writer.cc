@@ -65,11 +65,29 @@ TaskResult<std::optional<TableWriter::State>> TableWriter::load() {
   }
 }
 
+// A new task would continue at the group's offsets, and could not tell that records are missing before them.
+TaskResult<> TableWriter::check_remembered(const StoredOffsets& offsets) const {
+  for (const auto& [topic, cursors] : cursors_) {
+    for (const auto& [index, cursor] : cursors) {
+      if (!offsets.has_lost(topic, index, cursor.base)) continue;
+      return unusable(
+          fmt::format("it had topic {}, partition {} up to offset {}, and has no trace of that now. The catalog was "
+                      "restored from a "
+                      "backup, or the table's offsets were removed. To append the missing records, stop the connector "
+                      "and reset its "
+                      "offsets. To continue without them, restart the task",
+                      topic.name, index, cursor.base - 1));
+    }
+  }
+  return {};
+}
+
 TaskResult<> TableWriter::check_unchanged(const std::optional<State>& state) {
   if (uuid_.empty()) return {};
   if (!state || state->metadata.uuid != uuid_)
     return retriable(
         fmt::format("The table {} was dropped or renamed; its uncommitted records are read again", options_.name));
+  HW_TRY(check_remembered(state->offsets));
   for (const auto& [topic, cursors] : cursors_) {
     for (const auto& [index, cursor] : cursors) {
       const PartitionOffsets* stored = state->offsets.find(topic, index);
@@ -165,9 +183,31 @@ TaskResult<bool> TableWriter::write(const Record& record, const TopicKey& topic)
   return true;
 }
 
+// Both cases also have harmless causes, which the task cannot tell from a loss.
+void TableWriter::warn_of_missing_records(const kafka::Received& record, const Cursor& cursor) const {
+  constexpr std::int64_t usual_gap = 2;  // a tombstone and a transaction marker
+  if (cursor.is_skipping) {
+    task_.context.log().warn(
+        "Topic {}, partition {} no longer has the last record of the table {} at offset {}. If the topic was "
+        "truncated or restored, and not compacted, the table lacks the records that were skipped before it",
+        record.topic, record.partition, options_.name, cursor.next - 1);
+  } else if (!cursor.has_seen_record && !options_.is_routed && cursor.base >= 0 &&
+             record.offset - cursor.base > usual_gap) {
+    task_.context.log().warn(
+        "The table {} has no rows for offsets {} to {} of topic {}, partition {}. If the catalog was restored from a "
+        "backup, stop the connector and reset its offsets to append them",
+        options_.name, cursor.base, record.offset - 1, record.topic, record.partition);
+  }
+}
+
 TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& cursor) {
   if (cursor.ignored_batch == task_.batch) return false;
-  if (record.offset >= cursor.next) return true;
+  if (record.offset >= cursor.next) warn_of_missing_records(record, cursor);
+  cursor.has_seen_record = true;
+  if (record.offset >= cursor.next) {
+    cursor.is_skipping = false;
+    return true;
+  }
   if (record.offset + 1 == cursor.next && cursor.timestamp >= 0 && record.timestamp != cursor.timestamp) {
     return unusable(fmt::format(
         "it has another record for offset {} of topic {}, partition {} than Kafka has now, so the topic was truncated "
@@ -175,10 +215,11 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
         "restored. Records up to that offset were skipped. Create a connector with a new name, and set its offsets",
         record.offset, record.topic, record.partition));
   }
-  if (record.offset < cursor.base && !std::exchange(cursor.has_skipped, true)) {
+  if (record.offset < cursor.base && !cursor.is_skipping) {
     task_.context.log().info("The table {} already has offsets {} to {} of topic {}, partition {}", options_.name,
                              record.offset, cursor.base - 1, record.topic, record.partition);
   }
+  cursor.is_skipping = record.offset + 1 < cursor.next;
   return false;
 }
 
@@ -297,6 +338,12 @@ TaskResult<bool> TableWriter::attempt_commit(std::optional<std::int64_t>& invali
   HW_TRY(check_unchanged(state));
 
   const TableMetadata& table = state->metadata;
+  // REPLACE TABLE keeps the uuid and the ids of columns, and expiry may remove a partition spec.
+  if (!table.spec_ids.contains(layout_->spec.id) || !can_read(table.schema.root, layout_->schema.root)) {
+    return retriable(
+        fmt::format("The columns or partitions of the table {} were replaced; its uncommitted records are read again",
+                    options_.name));
+  }
   for (const auto& [topic, cursors] : cursors_) {
     for (const auto& [index, cursor] : cursors) {
       if (!cursor.is_pending()) continue;

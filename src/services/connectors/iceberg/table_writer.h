@@ -53,7 +53,8 @@ class TableWriter {
     std::int64_t first = 0;          // of the pending records
     std::int64_t timestamp = -1;     // of the record before `next`
     std::int64_t ignored_batch = 0;  // its records will be read again
-    bool has_skipped = false;
+    bool has_seen_record = false;
+    bool is_skipping = false;  // and the record before `next` has not come yet
 
     bool is_pending() const { return next != base; }
   };
@@ -64,9 +65,11 @@ class TableWriter {
   using Verdict = TaskResult<Result<Value>>;  // a row, or the reason to reject the record
 
   TaskResult<std::optional<State>> load();
+  TaskResult<> check_remembered(const StoredOffsets& offsets) const;
   TaskResult<> check_unchanged(const std::optional<State>& state);
   TaskResult<> adopt(const State& state);
   void add_cursors(const StoredOffsets& offsets);
+  void warn_of_missing_records(const kafka::Received& record, const Cursor& cursor) const;
   TaskResult<bool> is_new(const kafka::Received& record, Cursor& cursor);
   TaskResult<Result<void>> create_table(const TypedValue& value);
   Verdict to_row(const TypedValue& value);

@@ -156,4 +156,17 @@ void evolve(TableSchema& schema, const TypedValue& record, const RowOptions& opt
   evolution.fit_value(schema.root, record.value, record.schema);
 }
 
+bool can_read(const Field& column, const Field& written) {
+  const bool is_promoted = (written.kind == Kind::int32 && column.kind == Kind::int64) ||
+                           (written.kind == Kind::float32 && column.kind == Kind::float64);
+  const bool fits = column.kind == Kind::decimal ? written.length <= column.length && written.scale == column.scale
+                                                 : written.length == column.length;
+  if ((column.kind != written.kind && !is_promoted) || !fits || (column.is_required && !written.is_required))
+    return false;
+  return std::ranges::all_of(column.children, [&](const Field& child) {
+    const auto found = std::ranges::find(written.children, child.id, &Field::id);
+    return found != written.children.end() ? can_read(child, *found) : !child.is_required;
+  });
+}
+
 }  // namespace highwater::connect::iceberg

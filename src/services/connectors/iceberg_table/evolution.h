@@ -10,5 +10,7 @@ namespace highwater::connect::iceberg {
 Field columns_for(const serde::TypedValue& record, const RowOptions& options);
 // Adds columns, makes columns optional, and promotes int to long, float to double and decimals to more digits.
 void evolve(TableSchema& schema, const serde::TypedValue& record, const RowOptions& options);
+// Whether a table with these columns can read a file that has those of `written`.
+bool can_read(const Field& column, const Field& written);
 
 }  // namespace highwater::connect::iceberg

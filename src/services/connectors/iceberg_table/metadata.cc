@@ -80,6 +80,7 @@ Result<TableMetadata> TableMetadata::parse(const Json& json) {
   table.location.erase(table.location.find_last_not_of('/') + 1);
   for (const Json& schema : json["schemas"].items())
     table.last_schema_id = std::max(table.last_schema_id, as_id(schema["schema-id"]).value_or(0));
+  for (const Json& spec : json["partition-specs"].items()) table.spec_ids.insert(as_id(spec["spec-id"]).value_or(0));
   const Json* schema = find_by_id(json["schemas"], "schema-id", json["current-schema-id"]);
   const Json* spec = find_by_id(json["partition-specs"], "spec-id", json["default-spec-id"]);
   if (table.uuid.empty() || table.location.empty() || schema == nullptr || spec == nullptr ||

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,7 @@ struct TableMetadata {
   std::int32_t last_schema_id = 0;
   TableSchema schema;  // the current one
   PartitionSpec spec;  // the default one
+  std::set<std::int32_t> spec_ids;
   Properties properties;
   std::map<std::int64_t, Snapshot> snapshots;
   std::map<std::string, Json, std::less<>> refs;  // each names one of `snapshots`

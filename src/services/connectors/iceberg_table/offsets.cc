@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "foundation/base/try.h"
@@ -114,6 +115,13 @@ const PartitionOffsets* StoredOffsets::find(const TopicKey& topic, std::int32_t 
   if (found == topics.end()) return nullptr;
   const auto offsets = found->second.partitions.find(partition);
   return offsets == found->second.partitions.end() ? nullptr : &offsets->second;
+}
+
+bool StoredOffsets::has_lost(const TopicKey& topic, std::int32_t partition, std::int64_t next) const {
+  if (const PartitionOffsets* found = find(topic, partition)) return found->highest < next;
+  const auto is_namesake = [&](const auto& entry) { return entry.first.name == topic.name; };
+  return next >= 0 &&
+         (topics.contains(topic) || std::cmp_less(std::ranges::count_if(topics, is_namesake), max_topic_ids));
 }
 
 void StoredOffsets::advance(const TopicKey& topic, std::int32_t partition, PartitionOffsets added,

@@ -44,6 +44,8 @@ struct StoredOffsets {
   static Result<StoredOffsets> read(const TableMetadata& table, std::string_view connector, std::string_view branch);
 
   const PartitionOffsets* find(const TopicKey& topic, std::int32_t partition) const;
+  // Whether a commit up to `next` has left no trace, which neither a rollback nor expiry can cause.
+  bool has_lost(const TopicKey& topic, std::int32_t partition, std::int64_t next) const;
   // The snapshot with this sequence number adds the records from `added.first` to before `added.next`.
   void advance(const TopicKey& topic, std::int32_t partition, PartitionOffsets added, std::int64_t sequence_number);
 

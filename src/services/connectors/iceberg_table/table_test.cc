@@ -95,6 +95,9 @@ TEST_CASE("a value is converted only if nothing of it is lost") {
                                               {"string", R"({"a":[1]})", R"("{\"a\":[1]}")"},
                                               {"time", "86400000", "refused"},
                                               {"timestamp", "1500", "1500000"},
+                                              {"timestamptz", R"("1970-01-01 01:00:01+0100")", "1000000"},
+                                              {"timestamptz", R"("1970-01-01T01:00:01+01")", "1000000"},
+                                              {"timestamp", R"("1970-01-01T00:01")", "60000000"},
                                               {"timestamp", "1700000000000000", "refused"},
                                               {"timestamp", R"("1970-01-01T00:00:00.000001000Z")", "1"},
                                               {"timestamp", R"("1970-01-01T00:00:00.0000011Z")", "refused"},
@@ -201,6 +204,9 @@ TEST_CASE("only the latest topics of one name are remembered") {
   for (int number = 9; number > 0; --number) offsets.advance({"t", std::to_string(number)}, 0, {}, 10 - number);
   CHECK(offsets.topics.size() == StoredOffsets::max_topic_ids);
   CHECK(offsets.find({"t", "3"}, 0) != nullptr);
+  CHECK(!offsets.has_lost({"t", "4"}, 0, 1));
+  CHECK(offsets.has_lost({"t", "3"}, 1, 1));
+  CHECK(offsets.has_lost({"u", "4"}, 0, 1));
 }
 
 TEST_CASE("a merged manifest keeps sequence numbers and covers all partitions") {
