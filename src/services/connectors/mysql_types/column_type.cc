@@ -19,7 +19,8 @@ using Logged = mysql_binlog::ColumnType;
 
 bool is_boolean(const Column& column, TypeOptions::Booleans booleans) {
   if (column.type_name.starts_with("BOOL")) return true;
-  if (column.type_name != "TINYINT" && column.type_name != "TINYINT UNSIGNED") return false;
+  // Not by the name, because the server prints INT1 and TINYINT SIGNED as TINYINT.
+  if (column.type != DataType::tinyint || column.zerofill) return false;
   return booleans == TypeOptions::Booleans::every_tinyint ||
          (booleans == TypeOptions::Booleans::tinyint_1 && column.length == 1);
 }

@@ -49,6 +49,8 @@ TEST_CASE("a TINYINT is a boolean by its name or by the converter") {
   using enum TypeOptions::Booleans;
   CHECK(both("bool", "2", binlog::Integer{2, 2}) == Value::boolean(true));
   CHECK(both("tinyint(1)", "-1", binlog::Integer{-1, 255}, {.booleans = tinyint_1}) == Value::boolean(true));
+  for (const char* type : {"tinyint(1) signed", "int1(1)"})
+    CHECK(type_of(type, {.booleans = tinyint_1}).schema().type() == Type::boolean);
   CHECK(type_of("tinyint(1)").schema().type() == Type::int16);
   CHECK(type_of("tinyint", {.booleans = tinyint_1}).schema().type() == Type::int16);
   CHECK(type_of("tinyint", {.booleans = every_tinyint}).schema().type() == Type::boolean);
