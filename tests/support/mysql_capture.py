@@ -26,11 +26,12 @@ class CaptureTest(unittest.TestCase):
 
     binary = None
     gtids = False
+    broker_settings = {}
 
     @classmethod
     def setUpClass(cls):
         cls.database = cls.enterClassContext(MySql(gtids=cls.gtids))
-        cls.platform = cls.enterClassContext(Platform(cls.binary, {"group.initial.rebalance.delay.ms": "0"}))
+        cls.platform = cls.enterClassContext(Platform(cls.binary, {"group.initial.rebalance.delay.ms": "0"} | cls.broker_settings))
         cls.lab = Lab(cls.platform.bootstrap, cls.start_worker())
 
     @classmethod

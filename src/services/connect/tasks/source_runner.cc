@@ -9,6 +9,7 @@
 
 #include "foundation/base/backoff.h"
 #include "foundation/base/try.h"
+#include "foundation/base/whole_number.h"
 #include "protocol/api/error_code.h"
 #include "services/connect/api/value_text.h"
 #include "services/connect/tasks/source_offsets.h"
@@ -33,6 +34,12 @@ bool blames_record(const kafka::Error& error) {
                                       invalid_topic_exception};
   return (error.kind == kafka::Error::Kind::config && error.code == 0) ||
          std::ranges::count(codes, error.code, [](api::ErrorCode code) { return api::wire_code(code); }) > 0;
+}
+
+kafka::Error with_remedy(kafka::Error error) {
+  if (error.code == api::wire_code(api::ErrorCode::message_too_large))
+    error.text += ". Larger records need producer.override.max.request.size and the topic's max.message.bytes";
+  return error;
 }
 
 class SourceRunner final : public TaskRunner, public SourceContext {
@@ -69,12 +76,29 @@ class SourceRunner final : public TaskRunner, public SourceContext {
   }
 
   TaskResult<> create_topic(kafka::NewTopic topic) override {
-    return ensure_topic(config().admin, environment_.runtime, std::move(topic));
+    HW_TRY(ensure_topic(config().admin, environment_.runtime, topic));
+    if (!has_warned_of_topic_) warn_of_other_settings(topic);
+    return {};
   }
 
  private:
   // False if Kafka has not taken the records in time, and the call must be repeated.
   using Done = TaskResult<bool>;
+
+  // Without the right to describe the settings, they stay unknown.
+  void warn_of_other_settings(const kafka::NewTopic& topic) {
+    auto admin = open_task_admin(config().admin, environment_.runtime, probe_timeout);
+    if (!admin) return;
+    auto settings = admin->describe_settings(kafka::Owner::topic, topic.name);
+    if (!settings) return;
+    for (const auto& [key, wanted] : topic.settings) {
+      const std::string found = (*settings)[key].value.value_or(wanted);
+      if (found == wanted) continue;
+      has_warned_of_topic_ = true;
+      log().warn("Topic {0} has {1}={2}, but the connector needs {1}={3} to keep its state there", topic.name, key,
+                 found, wanted);
+    }
+  }
 
   // -- Life cycle --
 
@@ -144,6 +168,7 @@ class SourceRunner final : public TaskRunner, public SourceContext {
       settings["transactional.id"] = transactional_id(worker(), spec_.id);
       settings.emplace("transaction.timeout.ms",
                        std::to_string(transaction_margin_ms + (boundary_ == "interval" ? commit_interval_ms() : 0)));
+      transaction_timeout_ms_ = whole_number<std::int64_t>(settings["transaction.timeout.ms"]).value_or(INT32_MAX);
     }
     auto producer = kafka::Producer::open(settings, environment_.runtime);
     if (!producer) return kafka_error("Creating the producer", producer.error());
@@ -168,7 +193,19 @@ class SourceRunner final : public TaskRunner, public SourceContext {
 
   // -- Steps --
 
+  // Kafka reports a transaction that timed out only as an outdated epoch, and each retry would take as long again.
   Delay run() override {
+    Delay delay = advance();
+    if (!delay && is_in_transaction_ && boundary_ == "connector" &&
+        monotonic_ms() - transaction_begun_ms_ > transaction_timeout_ms_)
+      delay.error().text += fmt::format(
+          ". The transaction was open for more than {} ms; raise producer.override.transaction.timeout.ms, or set "
+          "transaction.boundary=poll",
+          transaction_timeout_ms_);
+    return delay;
+  }
+
+  Delay advance() {
     if (is_stalled()) return wait_for_kafka();
     HW_ASSIGN(const bool is_done, work());
     if (!is_done) return on_stall();
@@ -312,7 +349,7 @@ class SourceRunner final : public TaskRunner, public SourceContext {
       return true;
     }
     HW_TRY(check_deliveries());
-    const auto error = kafka_error(fmt::format("Writing to topic {}", record.topic), sent.error());
+    const auto error = kafka_error(fmt::format("Writing to topic {}", record.topic), with_remedy(sent.error()));
     if (blames_record(sent.error())) {
       if (sent.error().code == api::wire_code(api::ErrorCode::invalid_topic_exception)) topic_ids_.erase(record.topic);
       return skip(record, error.error().text);
@@ -356,6 +393,7 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     if (const auto begun = producer_->begin_transaction(); !begun)
       return retriable("Beginning a transaction failed: " + begun.error().text);
     is_in_transaction_ = true;
+    transaction_begun_ms_ = monotonic_ms();
     return {};
   }
 
@@ -380,7 +418,7 @@ class SourceRunner final : public TaskRunner, public SourceContext {
     const auto cause = std::ranges::find_if(
         failures, [](const kafka::Error& error) { return !error.is_transient() && !blames_record(error); });
     for (const kafka::Error& error : cause == failures.end() ? std::span(failures) : std::span(cause, 1)) {
-      TaskResult<> result = kafka_error("Writing a record", error);
+      TaskResult<> result = kafka_error("Writing a record", with_remedy(error));
       // A failed record aborts its transaction, so it cannot be skipped there.
       if (blames_record(error) && !is_transactional_) result = tolerate(result.error().text);
       if (result) continue;
@@ -464,6 +502,9 @@ class SourceRunner final : public TaskRunner, public SourceContext {
   std::optional<std::string> current_topic_;
   std::map<std::string, std::string> topic_ids_;  // of the topics that the producer has used; empty if unknown
   bool has_new_topic_ = false;
+  bool has_warned_of_topic_ = false;
+  std::int64_t transaction_timeout_ms_ = 0;
+  std::int64_t transaction_begun_ms_ = 0;
 
   std::int64_t started_ms_ = 0;
   std::int64_t progress_ms_ = 0;  // when Kafka last acknowledged a record, or had none to acknowledge
