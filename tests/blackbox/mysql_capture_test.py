@@ -156,13 +156,42 @@ class Capture(CaptureTest):
                                  UPDATE versions SET n = 2; DELETE FROM versions; DELETE HISTORY FROM versions; INSERT INTO versions VALUES (2, 1)""")
             self.assertEqual([operation for operation, _ in self.rows("plain", 5, "versions")], ["c", "u", "d", "c"])
 
+    def test_a_listed_table_that_the_user_cannot_see_gets_a_warning(self):
+        self.database.sql(f"""CREATE TABLE seen (id int); CREATE TABLE unseen (id int); CREATE USER narrow IDENTIFIED BY '{PASSWORD}';
+                              GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO narrow; GRANT SELECT ON shop.seen TO narrow""")
+        self.stream("seen", "shop.seen,shop.unseen", {"database.user": "narrow"})
+        self.wait_for_log("No known table matches shop.unseen")
+        self.assertNotIn("No known table matches shop.seen", self.lab.worker.output)
+
+    def test_the_session_of_a_paused_snapshot_may_be_idle_for_an_hour(self):
+        self.database.sql("CREATE TABLE idle (id bigint)")
+        key = "snapshot.select.statement.overrides"
+        self.stream("idle", config={"database.initial.statements": "SET wait_timeout = 30", key: "shop.idle", f"{key}.shop.idle": "SELECT @@wait_timeout AS id"})
+        self.assertEqual(self.ids("idle", 1), [3600])
+
+    def test_a_transform_turns_the_rows_of_a_snapshot_into_inserts(self):
+        self.database.sql("CREATE TABLE inserts (id int PRIMARY KEY); INSERT INTO inserts VALUES (1)")
+        self.stream("inserts", config={"transforms": "a", "transforms.a.type": "io.debezium.connector.mysql.transforms.ReadToInsertEvent"})
+        self.database.sql("DELETE FROM inserts")
+        self.assertEqual(self.rows("inserts", 3), [("c", {"id": 1}), ("d", None)])
+
+    def test_a_large_row_fails_the_task_until_both_limits_are_raised(self):
+        self.database.sql("CREATE TABLE large (id int PRIMARY KEY, data longblob)")
+        self.stream("large")
+        self.database.sql("INSERT INTO large VALUES (1, repeat(X'00FF80', 1000000))")
+        self.fails("large", "producer.override.max.request.size and the topic's max.message.bytes")
+        self.platform.tool("topics", "--create", "--topic", "raised", "--config", "max.message.bytes=5000000")
+        self.capture("large", config={"producer.override.max.request.size": 5000000, "transforms": "a", "transforms.a.regex": "large.shop.large",
+                                      "transforms.a.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.a.replacement": "raised"})
+        self.assertTrue(self.records("raised", 1)[0][1]["after"]["data"] == "AP+A" * 1000000)
+
     def test_wrong_and_unsupported_keys_are_refused(self):
-        config = self.database.source("keys", "shop.t")
+        config = self.database.source("keys", "shop.t") | {"driver.serverTimezone": "UTC", "driver.characterEncoding": "UTF-8", "driver.useSSL": "false"}
         self.assertEqual(self.lab.errors(config), {})
         for key, value in [("database.hostname", "/var/run/mysqld.sock"), ("database.server.id", 0), ("database.ssl.truststore", "/etc/hostname"),
                            ("database.useSSL", "true"), ("gtid.source.excludes", "a"), ("converters", "own"), ("snapshot.mode", "custom"),
                            ("time.precision.mode", "adaptive"), ("schema.history.internal.kafka.topic", "keys"), ("database.include.list", "("),
-                           ("driver.allowLoadLocalInfile", "true"), ("column.exclude.lis", "x")]:
+                           ("driver.allowLoadLocalInfile", "true"), ("driver.useSSL", "true"), ("column.exclude.lis", "x")]:
             self.assertEqual(list(self.lab.errors(config | {key: value})), [key])
 
 

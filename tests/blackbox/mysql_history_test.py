@@ -98,6 +98,21 @@ class History(CaptureTest):
         self.capture("lost", config=recovery)
         self.assertEqual(self.rows("lost", 2)[1], ("c", {"id": 2, "n": 2}))
 
+    def test_a_history_that_is_deleted_meanwhile_is_reported_and_created_without_limits(self):
+        self.database.sql("CREATE TABLE deleted (id int PRIMARY KEY)")
+        self.stream("deleted")
+        self.platform.tool("topics", "--delete", "--topic", "deleted-schema-history")
+        self.database.sql("ALTER TABLE deleted ADD n int; INSERT INTO deleted VALUES (1, 2)")
+        self.assertEqual(self.rows("deleted", 1), [("c", {"id": 1, "n": 2})])
+        self.wait_for_log("deleted-schema-history has lost its records")
+        self.assertIn("retention.ms=-1", self.platform.tool("topics", "--describe", "--topic", "deleted-schema-history"))
+        self.assertNotIn("Topic deleted-schema-history has", self.lab.worker.output)
+
+    def test_a_history_that_will_expire_gets_a_warning(self):
+        self.platform.tool("topics", "--create", "--topic", "expiring-schema-history")
+        self.stream("expiring")
+        self.wait_for_log("Topic expiring-schema-history has retention.ms=604800000, but the connector needs retention.ms=-1")
+
     def test_an_earlier_offset_gets_the_definitions_of_its_position(self):
         self.database.sql("CREATE TABLE rewound (id int PRIMARY KEY)")
         self.stream("rewound")

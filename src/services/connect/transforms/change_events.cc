@@ -1,4 +1,4 @@
-// Debezium's ExtractNewRecordState, which turns a change event into its row.
+// Debezium's transforms that rewrite a change event: ExtractNewRecordState and ReadToInsertEvent.
 #include "foundation/base/try.h"
 #include "services/connect/transforms/change_event.h"
 
@@ -109,6 +109,19 @@ class ExtractNewRecordState final : public FieldTransform {
   bool keeps_tombstones_ = false;
 };
 
+class ReadToInsertEvent final : public Transform {
+ public:
+  explicit ReadToInsertEvent(const Config& /*config*/) {}
+
+  Result<Verdict> apply(Record& record) override {
+    if (!is_change_event(record.value)) return Verdict::keep;
+    const auto operation = record.value.schema.field_index("op");
+    if (operation && record.value.value[*operation] == Value::string("r"))
+      record.value.value.mutable_items()[*operation] = Value::string("c");
+    return Verdict::keep;
+  }
+};
+
 }  // namespace
 
 void add_change_event_transforms(std::vector<TransformClass>& classes) {
@@ -132,6 +145,8 @@ void add_change_event_transforms(std::vector<TransformClass>& classes) {
        create_transform<ExtractNewRecordState>});
   classes.push_back(classes.back());
   classes.back().name = "io.debezium.transforms.UnwrapFromEnvelope";  // its name before Debezium 0.10
+  classes.push_back(
+      {"io.debezium.connector.mysql.transforms.ReadToInsertEvent", {}, create_transform<ReadToInsertEvent>});
 }
 
 }  // namespace highwater::connect

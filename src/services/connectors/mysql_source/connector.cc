@@ -93,9 +93,7 @@ Keys refused_keys() {
                   "io.debezium.connector.mysql.MySqlSourceInfoStructMaker,"
                   "io.debezium.connector.mariadb.MariaDbSourceInfoStructMaker"),
       refused_key("table.ignore.builtin", "System tables are never captured.", "true"),
-      {"driver.allowPublicKeyRetrieval", KeyType::unused, unset, "Set database.ssl.mode to verify the server."},
-      {"driver.connectionTimeZone", KeyType::unused, unset, "TIMESTAMP is always read in UTC."},
-      refused_key("driver.", "Use the keys that begin with database."),
+      refused_key("driver.useSSL", tls, "false"),
   };
   add_refused_keys(keys, {"gtid.source.includes", "gtid.source.excludes"},
                    "Changes of all sources are captured; filter them by source.gtid.");
@@ -106,6 +104,7 @@ Keys refused_keys() {
       tls);
   add_refused_keys(keys, {"database.socketFactory", "database.authenticationPlugins"},
                    "Log in with database.password or database.ssl.keystore, if need be through the provider's proxy.");
+  keys.push_back(refused_key("driver.", "Use the keys that begin with database."));
   return keys;
 }
 
@@ -117,7 +116,8 @@ Keys unused_keys() {
   add_unused_keys(
       keys,
       {"connect.keep.alive", "connect.keep.alive.interval.ms", "database.query.timeout.ms", "database.connectTimeout",
-       "database.socketTimeout", "connection.validation.timeout.ms", "use.nongraceful.disconnect"},
+       "database.socketTimeout", "driver.connectTimeout", "driver.socketTimeout", "driver.autoReconnect",
+       "driver.tcpKeepAlive", "connection.validation.timeout.ms", "use.nongraceful.disconnect"},
       "See connect.timeout.ms and highwater.silence.timeout.ms.");
   add_unused_keys(keys,
                   {"snapshot.max.threads", "snapshot.locking.mode.custom.name", "snapshot.tables.order.by.row.count",
@@ -128,8 +128,15 @@ Keys unused_keys() {
   add_unused_keys(keys, {"binlog.buffer.size"}, "Rows that were rolled back are always left out.");
   add_unused_keys(keys, {"event.deserialization.failure.handling.mode", "inconsistent.schema.handling.mode"},
                   "Rows of a captured table that cannot be read always fail the task.");
-  add_unused_keys(keys, {"database.connectionTimeZone", "database.serverTimezone"}, "TIMESTAMP is always read in UTC.");
-  add_unused_keys(keys, {"database.allowPublicKeyRetrieval"}, "Set database.ssl.mode to verify the server.");
+  add_unused_keys(
+      keys,
+      {"database.connectionTimeZone", "database.serverTimezone", "driver.connectionTimeZone", "driver.serverTimezone"},
+      "TIMESTAMP is always read in UTC.");
+  add_unused_keys(
+      keys, {"driver.characterEncoding", "driver.useUnicode", "driver.zeroDateTimeBehavior", "driver.tinyInt1isBit"},
+      "Values are read by the definitions of their columns.");
+  add_unused_keys(keys, {"database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval"},
+                  "Set database.ssl.mode to verify the server.");
   add_unused_keys(keys, {"database.dbname", "schema.include.list", "schema.exclude.list", "schema.whitelist"},
                   "Debezium ignores it for MySQL too; see database.include.list.");
   add_unused_keys(keys, {"include.unknown.datatypes"}, "Every type is captured.");
@@ -142,7 +149,8 @@ Keys unused_keys() {
 
 Keys binlog_source_keys(const char* default_tls) {
   Keys keys;
-  for (const Keys& part : {server_keys(default_tls), capture_keys(), older_keys(), refused_keys(), unused_keys()})
+  // The refused prefix driver. follows the unused keys that begin with it.
+  for (const Keys& part : {server_keys(default_tls), capture_keys(), older_keys(), unused_keys(), refused_keys()})
     keys.insert(keys.end(), part.begin(), part.end());
   return capture::with_common_keys(std::move(keys));
 }

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "foundation/base/try.h"
 #include "services/connectors/capture/envelope.h"
@@ -12,6 +13,7 @@ namespace highwater::connect::mysql_source {
 namespace {
 
 constexpr Milliseconds wait_step{200};
+constexpr Milliseconds topic_check_interval{1000};
 constexpr int max_idle_steps = 150;
 constexpr std::size_t max_described_bytes = 900'000;  // a larger record leaves out tableChanges, to fit into the topic
 
@@ -93,28 +95,41 @@ TaskResult<> History::read(kafka::Consumer& consumer, const OnRecord& on_record)
     }
     next = consumer.position(partition).value_or(next);
   }
+  const std::lock_guard lock(mutex_);
+  end_ = next;
   return {};
 }
 
 TaskResult<> History::append(HistoryRecord record, std::span<const mysql_schema::TableChange> changes) {
-  if (!producer_) {
+  // If the topic was deleted, a broker would create it with its default retention.
+  const std::int64_t now_ms = capture::wall_clock_us() / 1000;
+  if (!producer_ || (!record.is_snapshot && now_ms >= topic_check_due_ms_)) {
     HW_TRY(create_topic());
+    if (!record.is_snapshot) topic_check_due_ms_ = now_ms + topic_check_interval.count();
+  }
+  if (!producer_) {
     HW_ASSIGN(producer_, context_.open_producer());
   }
   record.prefix = options_.prefix;
   record.previous = head_;
-  const std::int64_t now_ms = capture::wall_clock_us() / 1000;
   std::string text =
       record.text(now_ms, table_changes_json(changes, mysql_schema::Comments{options_.types.includes_comments}));
   if (text.size() > max_described_bytes) text = record.text(now_ms, Json::array());
-  const auto sent =
-      producer_->send({.topic = options_.history_topic, .value = text, .partition = 0}, [this](const auto& result) {
-        const std::lock_guard lock(mutex_);
-        if (!result && !failure_) failure_ = result.error();
-      });
+  const auto sent = producer_->send({.topic = options_.history_topic, .value = text, .partition = 0},
+                                    [this](const auto& result) { on_delivery(result); });
   if (!sent) return error_of("Writing to", sent.error());
   head_ = history_id(text);
   return {};
+}
+
+void History::on_delivery(const kafka::Result<kafka::Delivered>& result) {
+  const std::lock_guard lock(mutex_);
+  if (result) {
+    was_recreated_ = was_recreated_ || result->offset < end_;
+    end_ = result->offset + 1;
+  } else if (!failure_) {
+    failure_ = result.error();
+  }
 }
 
 TaskResult<> History::flush() {
@@ -123,6 +138,12 @@ TaskResult<> History::flush() {
       return retriable("Kafka has not acknowledged the records of the schema history topic " + options_.history_topic);
   const std::lock_guard lock(mutex_);
   if (failure_) return error_of("Writing to", *failure_);
+  // A failure here would leave the offset before this statement, and the history could then not be rebuilt.
+  if (std::exchange(was_recreated_, false))
+    context_.log().error(
+        "The schema history topic {} has lost its records, as after a deletion. The task goes on, but its next start "
+        "needs snapshot.mode=recovery; set that before a captured table is altered while the task is down",
+        options_.history_topic);
   return {};
 }
 

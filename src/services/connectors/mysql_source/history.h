@@ -2,6 +2,7 @@
 // names it.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -36,14 +37,18 @@ class History {
 
   TaskResult<> create_topic();
   TaskResult<> read(kafka::Consumer& consumer, const OnRecord& on_record);
+  void on_delivery(const kafka::Result<kafka::Delivered>& result);
   std::unexpected<TaskError> error_of(std::string_view action, const kafka::Error& error) const;
   std::unexpected<TaskError> unusable(std::string_view problem) const;
 
   const Options& options_;
   SourceContext& context_;
   HistoryId head_ = no_history;
+  std::int64_t topic_check_due_ms_ = 0;
   std::mutex mutex_;
-  std::optional<kafka::Error> failure_;  // of a delivery; guarded by mutex_
+  std::optional<kafka::Error> failure_;  // of a delivery; this and the next two are guarded by mutex_
+  std::int64_t end_ = 0;                 // of the topic, when it was last read or written
+  bool was_recreated_ = false;
   std::optional<kafka::Producer> producer_;
 };
 

@@ -11,9 +11,11 @@
 namespace highwater::connect::mysql_source {
 namespace {
 
-// The server's defaults may limit the rows or the time of a query. It waits for an hour while Kafka takes no records.
+// The server's defaults may limit the rows or the time of a query. It waits for an hour while Kafka takes no records,
+// also if the rest of a result fits into the socket's buffers and the session looks idle.
 constexpr std::string_view unlimited_session =
-    "sql_select_limit = 18446744073709551615, sql_big_selects = 1, net_write_timeout = 3600, autocommit = 1";
+    "sql_select_limit = 18446744073709551615, sql_big_selects = 1, net_write_timeout = 3600, "
+    "wait_timeout = CAST(GREATEST(@@wait_timeout, 3600) AS UNSIGNED), autocommit = 1";
 
 TaskResult<mysql::Rows> log_status(mysql::Connection& connection) {
   auto status =

@@ -36,8 +36,7 @@ class BinlogSource final : public SourceTask {
     }
     if (!is_resumed) HW_TRY(start_anew(connection));
     const std::vector<TableId> tables = schemas_->captured_tables();
-    if (tables.empty() && !options_.reads_whole_binlog)
-      context_.log().warn("No table matches the include and exclude lists");
+    if (!options_.reads_whole_binlog) warn_of_missing_tables(config, tables);
     return options_.streams() ? check_binlog_filters(connection, tables) : TaskResult<>();
   }
 
@@ -61,6 +60,21 @@ class BinlogSource final : public SourceTask {
  private:
   bool reads_rows() const { return options_.snapshot_mode != "no_data" && options_.snapshot_mode != "recovery"; }
   bool may_repeat_snapshot() const { return options_.snapshot_mode == "when_needed"; }
+
+  // The server hides the tables that the user has no right on, so a snapshot leaves them out without an error.
+  void warn_of_missing_tables(const Config& config, std::span<const TableId> tables) const {
+    if (tables.empty()) context_.log().warn("No table matches the include and exclude lists");
+    std::vector<std::string> names;
+    for (const TableId& id : tables) names.push_back(id.to_string());
+    for (const std::string& text : config.list("table.include.list")) {
+      capture::Patterns pattern;
+      if (pattern.add(text) && std::ranges::none_of(names, [&](const auto& name) { return pattern.matches(name); }))
+        context_.log().warn(
+            "No known table matches {} of table.include.list. If one exists, check the user's SELECT right and the "
+            "database lists, and send its rows with an incremental snapshot",
+            text);
+    }
+  }
 
   static TaskResult<> on_gap(const TaskError& error) {
     return fatal(error.text + ". Reset the connector's offsets, or set snapshot.mode=when_needed");
