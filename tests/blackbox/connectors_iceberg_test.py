@@ -205,27 +205,68 @@ class Iceberg(unittest.TestCase):
         self.wait_for_rows(table, 3)
         self.assertEqual((len(issuer.requests), table.tokens), (2, 0))
 
-    def test_a_catalog_that_is_restored_from_a_backup_fails_the_task(self):
+    def wait_for_offset(self, name, offset):
+        self.lab.wait(f"the offset {offset}", lambda: offsets(self.lab.worker, name) == [{"kafka_offset": offset}])
+
+    def restore(self, name, table, backup, change=lambda: None):
+        """While the connector is stopped, in which state it also makes the change."""
+        self.lab.worker.put(path_of(name, "stop"))
+        wait_for_states(self.lab.worker, name, "STOPPED")
+        table.metadata, table.rows = dict(backup), 0
+        change()
+        self.lab.worker.put(path_of(name, "resume"))
+
+    def test_records_that_a_restored_catalog_lacks_are_appended_again(self):
         table = Table(f"file://{self.platform.folder}")
-        config = sink(self.mock(table).url)
-        self.feed("backup", config)
-        self.wait_for_rows(table, 3)
+        self.lab.produce("backup", [("k", {"n": 0, "to": "a.b.t"})])
+        self.lab.create_sink("backup", sink(self.mock(table).url) | {
+            "iceberg.tables": "", "iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "to", "highwater.iceberg.unknown.fields": "ignore"})
+        self.wait_for_offset("backup", 1)
         backup = dict(table.metadata)
-        self.lab.produce("backup", numbered(3))
-        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "backup") == [{"kafka_offset": 6}])
+        self.lab.produce("backup", [("k", {"n": 1, "to": "a.b.t"})])
+        self.wait_for_offset("backup", 2)
+        self.restore("backup", table, backup)
+        self.wait_for_rows(table, 2)
+        self.wait_for_offset("backup", 2)
         table.metadata = dict(backup)
-        self.lab.produce("backup", numbered(3))
-        self.assertIn("restored from a backup", self.lab.wait_for_failure("backup"))
-        self.lab.worker.put(path_of("backup", "stop"))
-        wait_for_states(self.lab.worker, "backup", "STOPPED")
-        self.lab.worker.delete(path_of("backup", "offsets"))
-        self.lab.worker.put(path_of("backup", "resume"))
-        self.lab.wait("the offsets", lambda: offsets(self.lab.worker, "backup") == [{"kafka_offset": 9}])
-        self.assertEqual(table.rows, 9)
-        self.lab.delete_all()
-        table.metadata = dict(backup)
-        self.feed("backup", config)
-        self.lab.wait("the warning", lambda: "has no rows for offsets 3 to 8" in self.lab.worker.output)
+        self.lab.produce("backup", [("k", {"n": 2, "to": "a.b.t"})])
+        self.wait_for_rows(table, 3)
+
+    def test_a_restored_table_without_offsets_fails_the_task_until_the_user_chooses_them(self):
+        table, path = Table(f"file://{self.platform.folder}"), path_of("chosen", "offsets")
+        empty = dict(table.metadata)
+        self.feed("chosen", sink(self.mock(table).url))
+        self.wait_for_offset("chosen", 3)
+        for change, end, rows in ((lambda: self.lab.worker.delete(path), 6, 6), (lambda: self.lab.worker.request("PATCH", path, self.lab.worker.get(path).json()), 9, 3)):
+            self.restore("chosen", table, empty)
+            self.assertIn("restored from a backup", self.lab.wait_for_failure("chosen"))
+            self.restore("chosen", table, empty, change)
+            self.lab.produce("chosen", numbered(3))
+            self.wait_for_offset("chosen", end)
+            self.assertEqual(table.rows, rows)
+
+    def test_a_rollback_that_the_next_commit_and_expiry_follow_fails_the_task(self):
+        table = Table(f"file://{self.platform.folder}")
+        self.feed("hidden", sink(self.mock(table).url))
+        self.wait_for_offset("hidden", 3)
+        first = table.metadata["snapshots"][0]
+        self.lab.produce("hidden", numbered(3))
+        self.wait_for_offset("hidden", 6)
+        number = table.metadata["last-sequence-number"] + 1
+        other = first | {"snapshot-id": 1, "parent-snapshot-id": first["snapshot-id"], "sequence-number": number, "summary": {"total-records": "3"}}
+        self.restore("hidden", table, table.metadata, lambda: table.set_head(other, {"last-sequence-number": number}))
+        self.assertIn("was rolled back or replaced", self.lab.wait_for_failure("hidden"))
+
+    def test_records_without_rows_are_not_read_again(self):
+        table = Table(f"file://{self.platform.folder}")
+        self.lab.produce("gaps", [("k", {"n": 0})] + [("k", None)] * 3 + [("bad", {"n": "text"})])
+        self.lab.create_sink("gaps", sink(self.mock(table).url))
+        self.wait_for_offset("gaps", 5)
+        self.restore("gaps", table, table.metadata)
+        self.lab.produce("gaps", [("k", {"n": 1})])
+        self.wait_for_offset("gaps", 6)
+        self.assertEqual((table.rows, self.lab.refused_keys("gaps", 1)), (2, ["bad"]))
+        self.assertNotRegex(self.lab.worker.output, "offsets .* of topic gaps")
 
 
 if __name__ == "__main__":

@@ -507,8 +507,11 @@ class ExactlyOnce(Test):
         self.update({"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": foreign})
         self.produce([{"n": 1}])
         key = re.search(r"remove the table property (\S+)\. ", self.lab.wait_for_failure(self.name))[1]
+        self.stop()
         self.update({"action": "remove-properties", "removals": [key]})
-        self.restart()
+        path = path_of(self.name, "offsets")
+        self.assertEqual(self.lab.worker.request("PATCH", path, self.lab.worker.get(path).json()).status, 200)
+        self.lab.worker.put(path_of(self.name, "resume"))
         wait_for_states(self.lab.worker, self.name, "RUNNING", "RUNNING")
         self.wait_for_rows(2)
         self.assert_numbers([0, 1])

@@ -44,6 +44,12 @@ class TaskContext {
 
 // -- Sinks --
 
+// What a task knew of its target when a partition's offset was committed. A user's change of that offset removes it.
+struct SinkMark {
+  std::string topic_id;
+  std::string text;  // empty if there is none
+};
+
 class SinkContext : public virtual TaskContext {
  public:
   // Reports a record that the target will never accept. Succeeds if errors.tolerance allows skipping it, once it is in
@@ -58,6 +64,8 @@ class SinkContext : public virtual TaskContext {
   virtual void read_again(const kafka::Partition& partition, const kafka::Position& position) = 0;
   // Within put(): the id of the topic that the partition's records come from. Empty while it is unknown.
   virtual std::string topic_id(const kafka::Partition& partition) const = 0;
+  // Within put(): the last result of SinkTask::mark() that was stored.
+  virtual TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) = 0;
   // A restricted connector must not use credentials from the worker's environment.
   virtual bool is_restricted() const = 0;
 
@@ -77,6 +85,8 @@ class SinkTask {
   // `offsets` follow the records consumed so far, and are committed next. Either make those records durable, or lower
   // or erase the entries of partitions that still have buffered records.
   virtual TaskResult<> flush(kafka::Offsets& /*offsets*/) { return {}; }
+  // Follows flush(). The text is stored before the partition's offset is committed; an empty one changes nothing.
+  virtual std::string mark(const kafka::Partition& /*partition*/, const std::string& /*topic_id*/) const { return {}; }
   // Kafka no longer has the records that are buffered for this partition: make them durable.
   virtual TaskResult<> drain(const kafka::Partition& /*partition*/) { return {}; }
   // Precedes the last flush() before a stop, or before partitions are revoked.

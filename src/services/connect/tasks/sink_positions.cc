@@ -66,7 +66,8 @@ TaskResult<> SinkPositions::load() {
     entries_[{entry.partition["kafka_topic"].text(), index}] = {
         .position = {entry.offset["topic_id"].text(), number(entry.offset["kafka_offset"])},
         .partition_count = static_cast<std::int32_t>(number(entry.offset["partitions"])),
-        .is_used = entry.offset["used"].as_bool().value_or(true)};
+        .is_used = entry.offset["used"].as_bool().value_or(true),
+        .mark = entry.offset["mark"].text()};
   }
   is_loaded_ = true;
   return {};
@@ -75,10 +76,12 @@ TaskResult<> SinkPositions::load() {
 Result<void> SinkPositions::write(const Entries& entries, const kafka::Partitions& removed) {
   std::vector<SourceOffset> changes;
   for (const auto& [partition, entry] : entries) {
-    changes.push_back({to_json(partition), Json::object({{"topic_id", entry.position.topic_id},
-                                                         {"kafka_offset", entry.position.offset},
-                                                         {"partitions", entry.partition_count},
-                                                         {"used", entry.is_used}})});
+    Json value = Json::object({{"topic_id", entry.position.topic_id},
+                               {"kafka_offset", entry.position.offset},
+                               {"partitions", entry.partition_count},
+                               {"used", entry.is_used}});
+    if (!entry.mark.empty()) value.add("mark", entry.mark);
+    changes.push_back({to_json(partition), std::move(value)});
   }
   for (const kafka::Partition& partition : removed) changes.push_back({to_json(partition), Json()});
   HW_TRY(store_.write(name_, changes));
@@ -144,6 +147,7 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     }
   } else if (own != entries_.end()) {
     entry.partition_count = own->second.partition_count;
+    entry.mark = own->second.mark;
   }
   if (entry.partition_count == 0) {
     const auto count = consumer.partition_count(partition.topic);
@@ -163,6 +167,22 @@ TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
     changed.insert(*found).first->second.position.offset = offset;
   }
   return stored(write(changed));
+}
+
+TaskResult<SinkMark> SinkPositions::mark(const kafka::Partition& partition) {
+  HW_TRY(load());
+  const auto found = entries_.find(partition);
+  return found != entries_.end() ? SinkMark{found->second.position.topic_id, found->second.mark} : SinkMark{};
+}
+
+TaskResult<> SinkPositions::store_marks(const std::map<kafka::Partition, SinkMark>& marks) {
+  HW_TRY(load());
+  Entries changed;
+  for (const auto& [partition, mark] : marks) {
+    if (!is_verified(partition, mark.topic_id, Reading::idle) || entries_.at(partition).mark == mark.text) continue;
+    (changed[partition] = entries_.at(partition)).mark = mark.text;
+  }
+  return changed.empty() ? TaskResult<>() : stored(write(changed));
 }
 
 TaskResult<> SinkPositions::handle(kafka::Consumer& consumer, const kafka::TopicEvent& event) {

@@ -35,6 +35,10 @@ class SinkPositions {
   // Of verified partitions, after the group has committed them.
   TaskResult<> store(const kafka::Offsets& offsets);
 
+  TaskResult<SinkMark> mark(const kafka::Partition& partition);
+  // Before the group commits. Ignores the marks of partitions that are not verified.
+  TaskResult<> store_marks(const std::map<kafka::Partition, SinkMark>& marks);
+
   // For a user's change of a stopped sink's offsets, after which any topic is accepted.
   Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed);
   Result<void> clear();
@@ -44,6 +48,7 @@ class SinkPositions {
     kafka::Position position;
     std::int32_t partition_count = 0;  // of the topic when the entry was created; 0 if unknown
     bool is_used = false;              // records of this topic may be in the target
+    std::string mark;
   };
   using Entries = std::map<kafka::Partition, Entry>;
   enum class Change : std::uint8_t { none, recreated, partition_added };

@@ -48,6 +48,8 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     lag_at_ms_ = 0;
   }
 
+  TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) override { return positions_.mark(partition); }
+
   bool is_restricted() const override { return config().is_restricted; }
 
   std::string topic_id(const kafka::Partition& partition) const override {
@@ -476,6 +478,7 @@ class SinkRunner final : public TaskRunner, public SinkContext {
       if (std::exchange(has_unreported_progress_, false)) on_progress();
       on_success();
     }
+    if (!store_marks()) return {};
     std::erase_if(offsets, [this](const auto& entry) {
       const auto found = progress_.find(entry.first);
       if (found == progress_.end() || entry.second > found->second.next) return true;
@@ -487,6 +490,21 @@ class SinkRunner final : public TaskRunner, public SinkContext {
     const auto is_buffered = [](const auto& entry) { return entry.second.safe < entry.second.next; };
     if (std::ranges::any_of(progress_, is_buffered)) commit_later();
     return {};
+  }
+
+  // Unless it succeeds, neither the group's offsets nor those of a replacement task may advance.
+  bool store_marks() {
+    std::map<kafka::Partition, SinkMark> marks;
+    for (const auto& [partition, progress] : progress_)
+      if (std::string text = task_->mark(partition, progress.topic_id); !text.empty())
+        marks[partition] = {progress.topic_id, std::move(text)};
+    if (marks.empty()) return true;
+    if (is_cancelled()) return false;
+    const TaskResult<> stored = blocking([&] { return positions_.store_marks(marks); });
+    if (stored) return true;
+    warn(stored.error().text + "; it will be repeated");
+    commit_later();
+    return false;
   }
 
   TaskResult<> commit_offsets(const kafka::Offsets& offsets) {

@@ -17,12 +17,6 @@ namespace {
 
 constexpr std::size_t max_merged_manifests = 1000;  // in one commit
 
-std::int64_t new_snapshot_id() {
-  std::int64_t id = 0;
-  std::memcpy(&id, crypto::secure_random(sizeof id).data(), sizeof id);
-  return id & INT64_MAX;
-}
-
 Json snapshot_json(const TableMetadata& base, const Snapshot& snapshot) {
   const auto now = std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   // Catalogs refuse a snapshot that is older than the last change, and clocks differ.
@@ -37,6 +31,12 @@ Json snapshot_json(const TableMetadata& base, const Snapshot& snapshot) {
 }
 
 }  // namespace
+
+std::int64_t new_snapshot_id() {
+  std::int64_t id = 0;
+  std::memcpy(&id, crypto::secure_random(sizeof id).data(), sizeof id);
+  return id & INT64_MAX;
+}
 
 Append::Append(CatalogTable& table, DataFiles& files, std::string branch, ManifestFile manifest)
     : table_(table), files_(files), branch_(std::move(branch)), manifest_(std::move(manifest)) {}
@@ -115,9 +115,10 @@ void Append::add_totals(Properties& summary, const Snapshot* parent) const {
   }
 }
 
-TaskResult<CommitOutcome> Append::attempt(const TableMetadata& base, Properties summary, const Properties& properties) {
+TaskResult<CommitOutcome> Append::attempt(const TableMetadata& base, std::int64_t snapshot_id, Properties summary,
+                                          const Properties& properties) {
   const Snapshot* parent = base.head(branch_);
-  Snapshot snapshot{.id = new_snapshot_id(),
+  Snapshot snapshot{.id = snapshot_id,
                     .parent_id = parent != nullptr ? std::optional(parent->id) : std::nullopt,
                     .sequence_number = base.last_sequence_number + 1,
                     .summary = std::move(summary)};

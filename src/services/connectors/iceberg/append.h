@@ -11,6 +11,8 @@
 
 namespace highwater::connect::iceberg {
 
+std::int64_t new_snapshot_id();
+
 class Append {
  public:
   // `table` and `files` outlive it. `manifest` is the result of files.finish().
@@ -18,7 +20,8 @@ class Append {
 
   // The snapshot gets the sequence number after that of `base`, and `summary` besides the usual entries. `properties`
   // are set in the same commit.
-  TaskResult<CommitOutcome> attempt(const TableMetadata& base, Properties summary, const Properties& properties);
+  TaskResult<CommitOutcome> attempt(const TableMetadata& base, std::int64_t snapshot_id, Properties summary,
+                                    const Properties& properties);
   bool was_sent() const { return was_sent_; }
 
  private:

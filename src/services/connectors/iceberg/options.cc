@@ -236,7 +236,6 @@ TableOptions TableOptions::of(const Config& config, const std::string& name) {
       .branch = branch.empty() ? "main" : branch,
       .partition_by = parse_partition_terms(config.text(key("partition-by"))).value_or(std::vector<PartitionTerm>()),
       .id_columns = config.list(key("id-columns")),
-      .is_routed = config.has(route_key),
       .creates = config.flag("iceberg.tables.auto-create-enabled"),
       .evolves = config.flag("iceberg.tables.evolve-schema-enabled"),
       .rows = {.ignores_case = config.flag("iceberg.tables.schema-case-insensitive"),

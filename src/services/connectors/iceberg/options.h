@@ -32,7 +32,6 @@ struct TableOptions {
   std::optional<Regex> route;
   std::vector<PartitionTerm> partition_by;
   std::vector<std::string> id_columns;
-  bool is_routed = false;  // it gets only some of the records
   bool creates = false;
   bool evolves = false;
   RowOptions rows;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "foundation/base/try.h"
@@ -58,9 +59,8 @@ class IcebergSink final : public SinkTask {
     // A call without records is not repeated.
     if (!std::exchange(is_interrupted_, true) || !had_records_) ++task_.batch;
     had_records_ = !records.empty();
-    // Also without records, to find a rollback or a wrong setting.
-    if (has_new_partitions_)
-      for (auto& [name, writer] : writers_) HW_TRY(writer.refresh());
+    // Also without records, to find a rollback, a restore or a wrong setting.
+    if (has_new_partitions_) HW_TRY(check_tables());
     has_new_partitions_ = false;
     for (topic_ = {}; done_ < records.size(); ++done_) {
       HW_TRY(limit_memory());
@@ -88,11 +88,21 @@ class IcebergSink final : public SinkTask {
     return {};
   }
 
+  std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
+    const auto topics = task_.marks.find(partition);
+    if (topics == task_.marks.end()) return {};
+    const auto found = topics->second.find(topic_id);
+    return found != topics->second.end() ? found->second.text() : std::string();
+  }
+
   TaskResult<> drain(const kafka::Partition& /*partition*/) override { return commit(); }
   TaskResult<> prepare_close() override { return commit(); }
 
   void close(const kafka::Partitions& removed) override {
-    for (const kafka::Partition& partition : removed) task_.assigned.erase(partition);
+    for (const kafka::Partition& partition : removed) {
+      task_.assigned.erase(partition);
+      task_.marks.erase(partition);
+    }
     for (auto& [name, writer] : writers_)
       if (!writer.close(removed))
         failure_ = retriable("The task has lost partitions whose records are in its open files");
@@ -103,6 +113,44 @@ class IcebergSink final : public SinkTask {
     const auto found = writers_.find(name);
     if (found != writers_.end()) return found->second;
     return writers_.try_emplace(name, catalog_->table(name), TableOptions::of(config_, name), task_).first->second;
+  }
+
+  TaskResult<> make_room_for(const std::string& name) {
+    if (writers_.size() < max_tables || writers_.contains(name)) return {};
+    for (auto& [other, writer] : writers_) HW_TRY(writer.commit());
+    writers_.clear();
+    return {};
+  }
+
+  TaskResult<> load_marks(const kafka::Partition& partition) {
+    HW_ASSIGN(const SinkMark stored, task_.context.stored_mark(partition));
+    auto& topics = task_.marks[partition];
+    if (stored.text.empty()) return {};
+    auto marks = Marks::parse(stored.text);
+    if (!marks)
+      return fatal(
+          fmt::format("Cannot read the mark of topic {}, partition {}: {}. Stop the connector and set its offsets",
+                      partition.topic, partition.index, marks.error().text));
+    if (!is_dynamic_)
+      std::erase_if(marks->tables, [this](const auto& entry) { return !writers_.contains(entry.first); });
+    topics[stored.topic_id] = std::move(*marks);
+    return {};
+  }
+
+  // A table that a route field named may never get another record.
+  TaskResult<> check_tables() {
+    std::set<std::string> marked;
+    for (const kafka::Partition& partition : task_.assigned) {
+      if (!task_.marks.contains(partition)) HW_TRY(load_marks(partition));
+      for (const auto& [id, marks] : task_.marks[partition])
+        for (const auto& [name, mark] : marks.tables) marked.insert(name);
+    }
+    for (auto& [name, writer] : writers_) HW_TRY(writer.refresh());
+    for (const std::string& name : marked) {
+      HW_TRY(make_room_for(name));
+      HW_TRY(writer_of(name).refresh());
+    }
+    return {};
   }
 
   TaskResult<> identify_topic(const kafka::Received& record) {
@@ -141,10 +189,7 @@ class IcebergSink final : public SinkTask {
     const std::string name = http::to_lower(*route);
     if (!writers_.contains(name)) {
       if (const auto valid = check_table_name(name); !valid) return unrouted(record, valid.error().text);
-      if (writers_.size() >= max_tables) {
-        for (auto& [other, writer] : writers_) HW_TRY(writer.commit());
-        writers_.clear();
-      }
+      HW_TRY(make_room_for(name));
     }
     HW_ASSIGN(const bool exists, writer_of(name).write(record, topic_));
     return exists ? TaskResult<>() : unrouted(record, fmt::format("the table {} does not exist", name));

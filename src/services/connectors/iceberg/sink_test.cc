@@ -12,6 +12,7 @@
 
 #include "foundation/base/random.h"
 #include "foundation/base/try.h"
+#include "services/connectors/iceberg/marks.h"
 #include "services/connectors/iceberg/options.h"
 #include "services/connectors/iceberg_table/avro_records.h"
 #include "services/connectors/iceberg_table/manifest_list.h"
@@ -31,6 +32,7 @@ struct World {
   std::string topic_id = "0";
   std::vector<TypedValue> log[partition_count];
   std::int64_t committed[partition_count] = {};
+  std::map<kafka::Partition, SinkMark> marks;
   std::map<std::string, std::vector<std::int64_t>> expected;
 
   TaskResult<> may_fail() { return random.chance_ppm(failure_ppm) ? repeatable("injected") : TaskResult<>(); }
@@ -212,6 +214,9 @@ class Runner final : public SinkContext {
           std::min(offsets[{"t", record.origin->partition}], record.origin->offset);
     for (const auto& [partition, offset] : rereads_) offsets[partition] = std::min(offsets[partition], offset);
     if (!succeeded(task_->flush(offsets))) return;
+    for (const auto& [partition, offset] : offsets)
+      if (std::string text = task_->mark(partition, topic_id_); !text.empty())
+        world_.marks[partition] = {topic_id_, std::move(text)};
     safe_ = offsets;
     if (!is_zombie)
       for (const auto& [partition, offset] : offsets) world_.committed[partition.index] = offset;
@@ -244,6 +249,7 @@ class Runner final : public SinkContext {
     offset = std::min(offset, position.offset);
   }
   std::string topic_id(const kafka::Partition& /*partition*/) const override { return topic_id_; }
+  TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) override { return world_.marks[partition]; }
   bool is_restricted() const override { return false; }
 
  private:
@@ -363,6 +369,43 @@ TEST_CASE("each record is in its table once, whatever fails") {
       CHECK(world.manifests(name).size() < 4);
     }
   }
+}
+
+TEST_CASE("a table that is restored while no task runs gets its records again") {
+  World world{.random = Random(1)};
+  const Config config = config_of({{"iceberg.tables.dynamic-enabled", "true"}});
+  const auto run = [&](int rounds) {
+    Runner runner(world, config, {{"t", 0}});
+    for (int round = 0; round < rounds; ++round) {
+      runner.put(10);
+      runner.commit();
+      runner.flush();
+    }
+  };
+  for (const char* name : table_names) world.produce(0, name);
+  run(1);
+  const Json backup = world.tables["db.a"];
+  for (const char* name : table_names) world.produce(0, name);
+  run(1);
+  world.tables["db.a"] = backup;
+  SUBCASE("without a new record") {}
+  SUBCASE("before a new record") { world.produce(0, "db.a"); }
+  SUBCASE("after a task that stored its marks, but no offsets") {
+    run(1);
+    world.committed[0] = 4;
+  }
+  run(2);
+  for (const char* name : table_names) CHECK(world.rows(name) == world.expected[name]);
+}
+
+TEST_CASE("the marks of a partition keep the tables with the highest offsets") {
+  Marks marks;
+  for (std::int64_t next = 0; std::cmp_less_equal(next, max_tables); ++next)
+    marks.raise("db.t" + std::to_string(next), {"uuid", "key", next});
+  const Marks parsed = Marks::parse(marks.text()).value();
+  CHECK(parsed.tables.size() == max_tables);
+  CHECK(!parsed.tables.contains("db.t0"));
+  for (const char* text : {"", "[]", R"({"db.t":1})", R"({"t":["uuid","key",1]})"}) CHECK(!Marks::parse(text));
 }
 
 TEST_CASE("more partitions than fit in memory become more files of one commit") {

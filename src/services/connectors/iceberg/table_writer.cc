@@ -37,7 +37,10 @@ void retype_time_columns(Field& root, const std::vector<PartitionTerm>& terms) {
 }  // namespace
 
 TableWriter::TableWriter(std::unique_ptr<CatalogTable> table, TableOptions options, TaskState& task)
-    : table_(std::move(table)), options_(std::move(options)), task_(task) {}
+    : table_(std::move(table)),
+      options_(std::move(options)),
+      task_(task),
+      property_key_(StoredOffsets::property_key(task.context.connector_name(), options_.branch)) {}
 
 std::unexpected<TaskError> TableWriter::unusable(std::string_view reason) const {
   return fatal(fmt::format("Cannot write the table {}: {}", options_.name, reason));
@@ -65,21 +68,38 @@ TaskResult<std::optional<TableWriter::State>> TableWriter::load() {
   }
 }
 
-// A new task would continue at the group's offsets, and could not tell that records are missing before them.
-TaskResult<> TableWriter::check_remembered(const StoredOffsets& offsets) const {
-  for (const auto& [topic, cursors] : cursors_) {
-    for (const auto& [index, cursor] : cursors) {
-      if (!offsets.has_lost(topic, index, cursor.base)) continue;
-      return unusable(
-          fmt::format("it had topic {}, partition {} up to offset {}, and has no trace of that now. The catalog was "
-                      "restored from a "
-                      "backup, or the table's offsets were removed. To append the missing records, stop the connector "
-                      "and reset its "
-                      "offsets. To continue without them, restart the task",
-                      topic.name, index, cursor.base - 1));
+// Without any offset, the table may have all of the marked records or none, so reading them again could duplicate them.
+TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
+  for (auto& [partition, topics] : task_.marks) {
+    for (auto& [id, marks] : topics) {
+      const auto found = marks.tables.find(options_.name);
+      if (found == marks.tables.end() || found->second.property != property_key_) continue;
+      const TableMark& mark = found->second;
+      const TopicKey topic{partition.topic, id};
+      if (mark.uuid != uuid_) {
+        task_.context.log().warn(
+            "The table {} was recreated, and the earlier one had topic {}, partition {} up to offset {}. To append "
+            "those records to the new one, stop the connector and reset its offsets",
+            options_.name, topic.name, partition.index, mark.next - 1);
+        marks.tables.erase(found);
+      } else if (offsets.find(topic, partition.index) == nullptr &&
+                 offsets.has_lost(topic, partition.index, mark.next)) {
+        return unusable(fmt::format(
+            "it had topic {}, partition {} up to offset {}, and has no trace of that now. The catalog was restored "
+            "from a backup, or the table's offsets were removed. Stop the connector. Then append the missing records "
+            "with DELETE /connectors/NAME/offsets, or continue without them by setting the current offsets with PATCH",
+            topic.name, partition.index, mark.next - 1));
+      }
     }
   }
   return {};
+}
+
+std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partition, std::int64_t next) {
+  Marks& marks = task_.marks[{topic.name, partition}][topic.id];
+  marks.raise(options_.name, {uuid_, property_key_, next});
+  const auto found = marks.tables.find(options_.name);
+  return found != marks.tables.end() ? found->second.next : next;
 }
 
 TaskResult<> TableWriter::check_unchanged(const std::optional<State>& state) {
@@ -87,14 +107,13 @@ TaskResult<> TableWriter::check_unchanged(const std::optional<State>& state) {
   if (!state || state->metadata.uuid != uuid_)
     return retriable(
         fmt::format("The table {} was dropped or renamed; its uncommitted records are read again", options_.name));
-  HW_TRY(check_remembered(state->offsets));
   for (const auto& [topic, cursors] : cursors_) {
     for (const auto& [index, cursor] : cursors) {
       const PartitionOffsets* stored = state->offsets.find(topic, index);
       if ((stored != nullptr ? stored->next : -1) == cursor.base) continue;
       return retriable(fmt::format(
-          "The offset of topic {}, partition {} in the table {} was changed by another task or a rollback; the "
-          "uncommitted records are read again",
+          "The offset of topic {}, partition {} in the table {} was changed by another task, a rollback or a restore; "
+          "the uncommitted records are read again",
           topic.name, index, options_.name));
     }
   }
@@ -115,6 +134,7 @@ TaskResult<> TableWriter::refresh() {
 TaskResult<> TableWriter::adopt(const State& state) {
   const TableMetadata& table = state.metadata;
   uuid_ = table.uuid;
+  HW_TRY(check_marks(state.offsets));
   add_cursors(state.offsets);
   has_newer_schema_ = files_ && table.schema.id != layout_->schema.id;
   if (files_) return {};
@@ -136,12 +156,12 @@ void TableWriter::add_cursors(const StoredOffsets& offsets) {
       if (!task_.assigned.contains(partition)) continue;
       const auto [cursor, is_added] =
           cursors_[topic].try_emplace(index, Cursor{.base = at.next, .next = at.next, .timestamp = at.timestamp});
-      if (!is_added || at.next >= at.highest) continue;
-      task_.context.log().warn(
-          "The table {} was rolled back; appending offsets {} to {} of topic {}, partition {} again. To keep "
-          "them out, remove the table property {}",
-          options_.name, at.next, at.highest - 1, topic.name, index,
-          StoredOffsets::property_key(task_.context.connector_name(), options_.branch));
+      if (!is_added) continue;
+      const std::int64_t highest = std::max(at.highest, raise_mark(topic, index, at.next));
+      if (at.next >= highest) continue;
+      task_.context.log().warn("The table {} was {}; appending offsets {} to {} of topic {}, partition {} again",
+                               options_.name, at.next < at.highest ? "rolled back" : "restored to an earlier state",
+                               at.next, highest - 1, topic.name, index);
       task_.context.read_again(partition, {topic.id, at.next});
       cursor->second.ignored_batch = task_.batch;
     }
@@ -183,29 +203,15 @@ TaskResult<bool> TableWriter::write(const Record& record, const TopicKey& topic)
   return true;
 }
 
-// Both cases also have harmless causes, which the task cannot tell from a loss.
-void TableWriter::warn_of_missing_records(const kafka::Received& record, const Cursor& cursor) const {
-  constexpr std::int64_t usual_gap = 2;  // a tombstone and a transaction marker
-  if (cursor.is_skipping) {
-    task_.context.log().warn(
-        "Topic {}, partition {} no longer has the last record of the table {} at offset {}. If the topic was "
-        "truncated or restored, and not compacted, the table lacks the records that were skipped before it",
-        record.topic, record.partition, options_.name, cursor.next - 1);
-  } else if (!cursor.has_seen_record && !options_.is_routed && cursor.base >= 0 &&
-             record.offset - cursor.base > usual_gap) {
-    task_.context.log().warn(
-        "The table {} has no rows for offsets {} to {} of topic {}, partition {}. If the catalog was restored from a "
-        "backup, stop the connector and reset its offsets to append them",
-        options_.name, cursor.base, record.offset - 1, record.topic, record.partition);
-  }
-}
-
 TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& cursor) {
   if (cursor.ignored_batch == task_.batch) return false;
-  if (record.offset >= cursor.next) warn_of_missing_records(record, cursor);
-  cursor.has_seen_record = true;
   if (record.offset >= cursor.next) {
-    cursor.is_skipping = false;
+    if (std::exchange(cursor.is_skipping, false)) {
+      task_.context.log().warn(
+          "Topic {}, partition {} no longer has the last record of the table {} at offset {}. If the topic was "
+          "truncated or restored, and not compacted, the table lacks the records that were skipped before it",
+          record.topic, record.partition, options_.name, cursor.next - 1);
+    }
     return true;
   }
   if (record.offset + 1 == cursor.next && cursor.timestamp >= 0 && record.timestamp != cursor.timestamp) {
@@ -352,12 +358,13 @@ TaskResult<bool> TableWriter::attempt_commit(std::optional<std::int64_t>& invali
     }
   }
   const std::string& connector = task_.context.connector_name();
-  HW_ASSIGN(
-      const CommitOutcome outcome,
-      append_->attempt(table,
-                       {{StoredOffsets::summary_key(connector), state->offsets.summary_text()},
-                        {"kafka.connect.task-id", fmt::format("{}-{}", connector, task_.context.task_index())}},
-                       {{StoredOffsets::property_key(connector, options_.branch), state->offsets.property_text()}}));
+  const std::int64_t snapshot_id = new_snapshot_id();
+  state->offsets.snapshot_id = snapshot_id;
+  HW_ASSIGN(const CommitOutcome outcome,
+            append_->attempt(table, snapshot_id,
+                             {{StoredOffsets::summary_key(connector), state->offsets.summary_text()},
+                              {"kafka.connect.task-id", fmt::format("{}-{}", connector, task_.context.task_index())}},
+                             {{property_key_, state->offsets.property_text()}}));
   // A commit to another branch may have taken the sequence number, which no requirement can exclude.
   if (outcome.kind == CommitOutcome::Kind::invalid &&
       std::exchange(invalid_at, table.last_sequence_number) == table.last_sequence_number)
@@ -366,8 +373,12 @@ TaskResult<bool> TableWriter::attempt_commit(std::optional<std::int64_t>& invali
 }
 
 void TableWriter::on_committed() {
-  for (auto& [topic, cursors] : cursors_)
-    for (auto& [index, cursor] : cursors) cursor.base = cursor.next;
+  for (auto& [topic, cursors] : cursors_) {
+    for (auto& [index, cursor] : cursors) {
+      if (cursor.is_pending()) raise_mark(topic, index, cursor.next);
+      cursor.base = cursor.next;
+    }
+  }
   append_.reset();
   files_.reset();
   is_committing_ = false;

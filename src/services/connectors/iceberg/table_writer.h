@@ -11,6 +11,7 @@
 
 #include "services/connect/api/connector.h"
 #include "services/connectors/iceberg/append.h"
+#include "services/connectors/iceberg/marks.h"
 #include "services/connectors/iceberg/options.h"
 #include "services/connectors/iceberg_table/offsets.h"
 
@@ -20,6 +21,7 @@ namespace highwater::connect::iceberg {
 struct TaskState {
   SinkContext& context;
   kafka::Partitions assigned;
+  std::map<kafka::Partition, std::map<std::string, Marks>> marks;  // of assigned partitions, by topic id
   Usage usage;
   std::int64_t batch = 0;  // counts the calls of put(), without repetitions
 };
@@ -53,8 +55,7 @@ class TableWriter {
     std::int64_t first = 0;          // of the pending records
     std::int64_t timestamp = -1;     // of the record before `next`
     std::int64_t ignored_batch = 0;  // its records will be read again
-    bool has_seen_record = false;
-    bool is_skipping = false;  // and the record before `next` has not come yet
+    bool is_skipping = false;        // and the record before `next` has not come yet
 
     bool is_pending() const { return next != base; }
   };
@@ -65,11 +66,12 @@ class TableWriter {
   using Verdict = TaskResult<Result<Value>>;  // a row, or the reason to reject the record
 
   TaskResult<std::optional<State>> load();
-  TaskResult<> check_remembered(const StoredOffsets& offsets) const;
+  TaskResult<> check_marks(const StoredOffsets& offsets);
   TaskResult<> check_unchanged(const std::optional<State>& state);
   TaskResult<> adopt(const State& state);
   void add_cursors(const StoredOffsets& offsets);
-  void warn_of_missing_records(const kafka::Received& record, const Cursor& cursor) const;
+  // Returns the highest offset that the table is known to have had.
+  std::int64_t raise_mark(const TopicKey& topic, std::int32_t partition, std::int64_t next);
   TaskResult<bool> is_new(const kafka::Received& record, Cursor& cursor);
   TaskResult<Result<void>> create_table(const TypedValue& value);
   Verdict to_row(const TypedValue& value);
@@ -81,6 +83,7 @@ class TableWriter {
   std::unique_ptr<CatalogTable> table_;
   TableOptions options_;
   TaskState& task_;
+  std::string property_key_;
   bool is_outdated_ = true;
   std::int64_t loaded_in_batch_ = 0;
   std::string uuid_;                                            // empty while the table does not exist

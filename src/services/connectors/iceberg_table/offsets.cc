@@ -31,6 +31,7 @@ Result<StoredOffsets> parse_offsets(std::string_view key, std::string_view text,
   const auto json = Json::parse(text);
   if (!json || (*json)["version"].as_int() != current_format || !(*json)["topics"].is_array()) return damaged();
   StoredOffsets stored;
+  stored.snapshot_id = (*json)["snapshot-id"].as_int();
   for (const Json& entry : (*json)["topics"].items()) {
     if (!entry["name"].is_string() || !entry["id"].is_string() || !entry["partitions"].is_object()) return damaged();
     TopicOffsets& topic = stored.topics[{entry["name"].text(), entry["id"].text()}];
@@ -47,6 +48,7 @@ Result<StoredOffsets> parse_offsets(std::string_view key, std::string_view text,
 
 std::string print_offsets(const StoredOffsets& stored, Form form) {
   Json json = Json::object({{"version", current_format}});
+  if (form == Form::property && stored.snapshot_id) json.add("snapshot-id", *stored.snapshot_id);
   Json& topics = json.add("topics", Json::array());
   for (const auto& [key, topic] : stored.topics) {
     Json& entry = topics.push(Json::object({{"name", key.name}, {"id", key.id}}));
@@ -75,6 +77,17 @@ StoredOffsets merged(StoredOffsets latest, const StoredOffsets& current) {
   return latest;
 }
 
+// Whether the last commit precedes the oldest snapshot that a branch still has, as far as that snapshot can tell.
+bool has_expired(const StoredOffsets& latest, const Snapshot* oldest) {
+  if (latest.topics.empty()) return true;
+  std::int64_t last = 0;
+  for (const auto& [key, topic] : latest.topics) last = std::max(last, topic.sequence_number);
+  if (oldest == nullptr || oldest->sequence_number <= last) return false;
+  // The very next commit has another parent only after a rollback.
+  const bool is_next = oldest->sequence_number - 1 == last;
+  return !is_next || !oldest->parent_id || !latest.snapshot_id || oldest->parent_id == latest.snapshot_id;
+}
+
 }  // namespace
 
 std::string StoredOffsets::summary_key(std::string_view connector) {
@@ -92,21 +105,21 @@ Result<StoredOffsets> StoredOffsets::read(const TableMetadata& table, std::strin
   if (const auto found = table.properties.find(property); found != table.properties.end()) {
     HW_ASSIGN(latest, parse_offsets(property, found->second, Form::property));
   }
-  std::int64_t oldest_ancestor = 0;
+  const Snapshot* oldest_ancestor = nullptr;
   const Snapshot* snapshot = table.head(branch);
   for (std::size_t seen = 0; snapshot != nullptr; snapshot = table.parent_of(*snapshot)) {
     if (++seen > table.snapshots.size()) return failure("a snapshot is its own ancestor");
-    oldest_ancestor = snapshot->sequence_number;
+    oldest_ancestor = snapshot;
     const auto found = snapshot->summary.find(summary);
     if (found == snapshot->summary.end()) continue;
     HW_ASSIGN(const StoredOffsets current, parse_offsets(summary, found->second, Form::summary));
     return merged(std::move(latest), current);
   }
-  const auto has_expired = [&](const auto& topic) { return topic.second.sequence_number < oldest_ancestor; };
-  if (std::ranges::all_of(latest.topics, has_expired)) return latest;
+  if (has_expired(latest, oldest_ancestor)) return latest;
   return failure(fmt::format(
-      "its branch {} was rolled back or replaced, and has no snapshot of this connector left. To continue, remove the "
-      "table property {}. To write the records again, first stop the connector and reset its offsets",
+      "its branch {} was rolled back or replaced, and has no snapshot of this connector left. Stop the connector and "
+      "remove the table property {}. Then write all records again with DELETE /connectors/NAME/offsets, or continue "
+      "without them by setting the current offsets with PATCH",
       branch, property));
 }
 

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,6 +37,7 @@ struct StoredOffsets {
   static constexpr std::size_t max_topic_ids = 3;
 
   std::map<TopicKey, TopicOffsets> topics;
+  std::optional<std::int64_t> snapshot_id;  // of the last commit
 
   static std::string summary_key(std::string_view connector);
   static std::string property_key(std::string_view connector, std::string_view branch);

@@ -1,0 +1,36 @@
+#include "services/connectors/iceberg/marks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/json/json.h"
+#include "services/connectors/iceberg/options.h"
+
+namespace highwater::connect::iceberg {
+
+Result<Marks> Marks::parse(std::string_view text) {
+  const auto json = Json::parse(text);
+  if (!json || !json->is_object()) return failure("it is no JSON object");
+  Marks marks;
+  for (const auto& [table, mark] : json->members()) {
+    const auto next = mark.at(2).as_int();
+    if (!next || !check_table_name(table)) return failure("it has an invalid entry");
+    marks.raise(table, {mark.at(0).text(), mark.at(1).text(), *next});
+  }
+  return marks;
+}
+
+std::string Marks::text() const {
+  Json json = Json::object();
+  for (const auto& [table, mark] : tables) json.add(table, Json::array({mark.uuid, mark.property, mark.next}));
+  return json.dump();
+}
+
+void Marks::raise(const std::string& table, TableMark mark) {
+  TableMark& known = tables[table];
+  if (known.uuid != mark.uuid || known.property != mark.property || known.next < mark.next) known = std::move(mark);
+  if (tables.size() > max_tables)
+    tables.erase(std::ranges::min_element(tables, {}, [](const auto& entry) { return entry.second.next; }));
+}
+
+}  // namespace highwater::connect::iceberg
