@@ -127,6 +127,30 @@ class History(CaptureTest):
         self.resume("rewound")
         self.assertEqual(self.rows("rewound", 5)[4:], [("c", {"id": 3, "n": 3})])
 
+    def test_a_temporary_table_is_told_from_the_captured_one_of_its_name(self):
+        self.database.sql("""CREATE TABLE masked (id int PRIMARY KEY, a int);
+                             CREATE PROCEDURE refill() BEGIN CREATE TEMPORARY TABLE scratch (n int); TRUNCATE masked; ALTER TABLE masked CHANGE a c int; END""")
+        self.stream("masked", config={"skipped.operations": "none"})
+        with self.database.session() as session:
+            session.sql("SET binlog_format = STATEMENT; CREATE TEMPORARY TABLE draft (id int, a int); ALTER TABLE draft RENAME masked")
+            self.wait_for_offset("masked")
+            self.stop("masked")
+            self.resume("masked")
+            session.sql("ALTER TABLE masked CHANGE a b int; TRUNCATE masked")
+            self.database.sql("INSERT INTO masked VALUES (1, 1)")
+            self.assertEqual(self.rows("masked", 1), [("c", {"id": 1, "a": 1})])
+            session.sql("INSERT INTO masked VALUES (7, 7)")
+            session.sql("RENAME TABLE masked TO draft" if self.database.is_mariadb else "ALTER TABLE masked RENAME draft")
+            session.sql("DROP TABLE draft")
+            # These statements on the captured table have the flag of those on a temporary one.
+            self.database.sql("CALL refill(); INSERT INTO masked VALUES (2, 2)")
+            self.assertEqual(self.rows("masked", 3)[1:], [("t", None), ("c", {"id": 2, "c": 2})])
+            self.wait_for_offset("masked")
+            self.assertNotIn("temporary_tables", self.offset("masked"))
+            self.database.sql("DROP TABLE masked")
+            session.sql("CREATE TEMPORARY TABLE draft (n int); CREATE TABLE masked LIKE draft")
+        self.fails("masked", "shop.masked", "both temporary and other tables")
+
     def test_debeziums_offset_and_history_are_continued(self):
         history = []
         for ddl in ("CREATE TABLE taken (id int PRIMARY KEY)", "ALTER TABLE taken ADD a int", "ALTER TABLE taken ADD b int"):

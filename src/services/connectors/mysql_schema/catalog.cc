@@ -115,6 +115,11 @@ class Interpreter {
     const bool replace = tokens_.accept("OR REPLACE");
     if (tokens_.accept("DATABASE|SCHEMA")) return create_database(replace);
     if (tokens_.at("TABLE|SEQUENCE")) return create_table(replace);
+    if (tokens_.accept("TEMPORARY TABLE|SEQUENCE")) {
+      tokens_.accept("IF NOT EXISTS");
+      effect_.verb = Effect::Verb::create_temporary;
+      return effect_.tables.push_back(tokens_.table_id());
+    }
     tokens_.accept("ONLINE|OFFLINE");
     const bool unique = tokens_.accept("UNIQUE");
     tokens_.accept("FULLTEXT|SPATIAL|VECTOR");
@@ -129,9 +134,14 @@ class Interpreter {
     if (!tokens_.accept("TABLE")) return;
     const bool conditional = tokens_.accept("IF EXISTS");
     const TableId id = read_table();
-    if (!readable() || (conditional && !entry(id))) return;
+    if (!readable()) return;
     Tokens clauses = tokens_;
     TableEdit edit = read_alter_table(clauses);
+    if (conditional && !entry(id)) {
+      effect_.verb = Effect::Verb::alter;
+      if (edit.new_id) effect_.tables.push_back(*edit.new_id);
+      return;
+    }
     const auto is_unique = [](const TableEdit::NewIndex& one) { return one.index.kind != Index::Kind::other; };
     if (ignore && std::ranges::any_of(edit.indexes, is_unique)) edit.unlogged_by = "ALTER IGNORE TABLE";
     alter_table(id, std::move(edit), clauses.error());
@@ -149,6 +159,12 @@ class Interpreter {
       } while (tokens_.accept(","));
       if (!readable()) return;
       for (const TableId& id : effect_.tables) remove(id);
+    } else if (tokens_.accept("TEMPORARY TABLE|TABLES|SEQUENCE")) {
+      tokens_.accept("IF EXISTS");
+      effect_.verb = Effect::Verb::drop_temporary;
+      do {
+        effect_.tables.push_back(tokens_.table_id());
+      } while (tokens_.accept(","));
     } else if (tokens_.accept("INDEX")) {
       TableEdit edit;
       const bool conditional = tokens_.accept("IF EXISTS");
@@ -208,7 +224,8 @@ class Interpreter {
     if (replace) remove(id);
     if (session_.failed) return;
     Tokens clauses = sequence ? Tokens(sequence_definition, server_, session_) : tokens_;
-    if (clauses.accept("LIKE") || clauses.accept("( LIKE")) return copy_table(clauses.table_id(), id);
+    if (clauses.accept("LIKE") || clauses.accept("( LIKE"))
+      return copy_table(effect_.original.emplace(clauses.table_id()), id);
     TableEdit edit = read_create_table(clauses);
     if (!clauses.error().empty()) return lose(id, clauses.error());
     if (edit.has_query) {
@@ -258,6 +275,7 @@ class Interpreter {
   }
 
   void alter_table(const TableId& id, TableEdit edit, const std::string& syntax_error) {
+    effect_.verb = Effect::Verb::alter;
     const std::optional<TableId> new_id = edit.new_id == id ? std::nullopt : edit.new_id;
     if (new_id) effect_.tables.push_back(*new_id);
     effect_.unlogged_by = edit.unlogged_by;
@@ -281,6 +299,7 @@ class Interpreter {
   }
 
   void rename_tables() {
+    effect_.verb = Effect::Verb::rename;
     const bool conditional = tokens_.accept("IF EXISTS");
     do {
       read_table();

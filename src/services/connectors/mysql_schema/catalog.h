@@ -74,6 +74,14 @@ struct Effect {
     xa_commit,  // also with ONE PHASE, which is not part of `name`
     xa_rollback,
   };
+  // What matters to a session with temporary tables, which hide others of their names. The objects are in `tables`.
+  enum class Verb : std::uint8_t {
+    other,
+    create_temporary,
+    drop_temporary,
+    alter,   // also of an index. A new name is the second table
+    rename,  // pairs of old and new name
+  };
   // A table whose definition the catalog has lost.
   struct Unknown {
     TableId id = {};
@@ -81,9 +89,11 @@ struct Effect {
   };
 
   Kind kind = Kind::irrelevant;
+  Verb verb = Verb::other;
   std::string database = {};              // of the first object that the statement names, else the session's
   std::vector<TableChange> changes = {};  // in order
   std::vector<TableId> tables = {};
+  std::optional<TableId> original = {};  // of CREATE TABLE ... LIKE
   // With kind schema: tables that lost or gained rows without row events, and the clause that did it, such as "DROP
   // PARTITION", "EXCHANGE PARTITION" or "IMPORT TABLESPACE".
   std::vector<TableId> unlogged_rows = {};

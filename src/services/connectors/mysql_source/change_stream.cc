@@ -30,7 +30,8 @@ ChangeStream::ChangeStream(LogReader log, Offset offset, Schemas& schemas, Incre
       schemas_(schemas),
       incremental_(incremental),
       reader_(std::move(log), options, TransactionBuilder::Keep::small),
-      offset_(std::move(offset)) {
+      offset_(std::move(offset)),
+      temporary_tables_(offset_.temporary_tables, reader_.log().server().dialect, options, context.log()) {
   if (!options.transaction_topic.empty()) bounds_.emplace(options.transaction_topic);
   // Other filters count other changes, so the whole transaction is delivered again.
   if (offset_.open_filter != options.filter_checksum) offset_.open_changes = 0;
@@ -167,6 +168,7 @@ void ChangeStream::end_delivery(std::vector<Record>& records) {
   if (bounds_) bounds_->end(offset_.open_transaction, time_us, records);
   advance(offset_.position, *transaction_);
   offset_.history = schemas_.history_head();
+  offset_.temporary_tables = temporary_tables_.all();
   offset_.open_changes = 0;
   offset_.time = transaction_->time;
   offset_.server_id = transaction_->server_id;
@@ -189,9 +191,11 @@ void ChangeStream::finish_change(const std::string& table, std::vector<Record>& 
 }
 
 TaskResult<> ChangeStream::on_statement(const Statement& statement, std::vector<Record>& records) {
+  bytes_ += statement.sql.size();
+  HW_ASSIGN(const bool is_temporary, temporary_tables_.follow(statement, coordinates()));
+  if (is_temporary) return {};
   const Position after = position_after();
   HW_ASSIGN(const Effect effect, schemas_.apply(statement, coordinates(), after));
-  bytes_ += statement.sql.size();
   if (effect.kind == Effect::Kind::dml) return check_logged_change(effect);
   incremental_.on_statement(effect);
   if (effect.kind == Effect::Kind::truncate && !options_.skips('t')) {

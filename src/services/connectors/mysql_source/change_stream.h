@@ -13,6 +13,7 @@
 #include "services/connectors/capture/metadata_records.h"
 #include "services/connectors/mysql_binlog/row_reader.h"
 #include "services/connectors/mysql_source/incremental_snapshot.h"
+#include "services/connectors/mysql_source/temporary_tables.h"
 #include "services/connectors/mysql_source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
@@ -65,6 +66,7 @@ class ChangeStream {
   std::optional<capture::TransactionRecords> bounds_;
   std::unordered_map<const mysql_binlog::TableMap*, Binding> bindings_;
   Offset offset_;
+  TemporaryTables temporary_tables_;
   bool has_moved_ = false;
   std::string resumed_transaction_;  // an earlier task has delivered this many of its changes:
   std::int64_t resumed_changes_ = 0;

@@ -64,6 +64,11 @@ Result<Offset> Offset::from_json(const Json& json) {
   position.fingerprint = {number_at<std::uint32_t>(json, "file_sec"), number_at<std::uint32_t>(json, "last_size"),
                           number_at<std::uint32_t>(json, "last_checksum")};
   offset.history = json["history"].text();
+  const Json tables = Json::parse(json["temporary_tables"].text()).value_or(Json());
+  for (const Json& table : tables.items())
+    offset.temporary_tables.insert({number_at<std::uint32_t>(table, "server_id"),
+                                    number_at<std::uint32_t>(table, "thread"), table["db"].text(),
+                                    table["table"].text()});
   offset.open_transaction = json["open_transaction"].text();
   offset.open_changes = number_at<std::int64_t>(json, "open_changes");
   offset.open_filter = number_at<std::int64_t>(json, "open_filter");
@@ -86,6 +91,13 @@ Json Offset::to_json() const {
   json.add("last_size", position.fingerprint.event_size);
   json.add("last_checksum", position.fingerprint.event_checksum);
   json.add("history", history);
+  if (!temporary_tables.empty()) {
+    Json tables = Json::array();
+    for (const TemporaryTable& one : temporary_tables)
+      tables.push(Json::object(
+          {{"server_id", one.server_id}, {"thread", one.thread}, {"db", one.database}, {"table", one.table}}));
+    json.add("temporary_tables", tables.dump());
+  }
   if (open_changes == 0) return json;
   json.add("open_transaction", open_transaction);
   json.add("open_changes", open_changes);

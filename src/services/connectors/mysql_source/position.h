@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -45,10 +46,21 @@ struct Position {
   Json to_json() const;
 };
 
+// One whose creation is in the binlog.
+struct TemporaryTable {
+  std::uint32_t server_id = 0;
+  std::uint32_t thread = 0;
+  std::string database;
+  std::string table;
+
+  auto operator<=>(const TemporaryTable&) const = default;
+};
+
 struct Offset {
   Position position;    // all transactions before it are delivered
   std::string history;  // the id of the last record of the schema history there; empty if it is unknown
   bool is_in_snapshot = false;
+  std::set<TemporaryTable> temporary_tables;  // that exist at the position
   // The transaction that is partly delivered, and how many of its changes pass the filters with this checksum.
   std::string open_transaction;
   std::int64_t open_changes = 0;

@@ -16,6 +16,7 @@ using namespace mysql_binlog;
 using mysql_types::Charset;
 
 constexpr std::size_t max_mapped_tables = 4096;
+constexpr unsigned thread_specific_flag = 4;
 
 // The server writes these itself, so their spelling is fixed.
 bool is_control(std::string_view sql) {
@@ -27,14 +28,17 @@ std::size_t savepoint_hash(std::string name) {
   return std::hash<std::string>()(name);
 }
 
-Statement statement_of(const Query& query) {
+Statement statement_of(const mysql_binlog::Header& header, const Query& query) {
   Statement statement{
       .sql = std::string(query.sql),
       .session = {.database = std::string(query.database),
                   .sql_mode = query.sql_mode.value_or(0),
                   .explicit_defaults_for_timestamp = query.explicit_defaults_for_timestamp.value_or(true),
                   .server_charset = std::string(Charset::of_collation(query.server_collation)),
-                  .failed = query.error_code != 0}};
+                  .failed = query.error_code != 0},
+      .server_id = header.server_id,
+      .thread = query.thread_id,
+      .is_thread_specific = (header.flags & thread_specific_flag) != 0};
   if (std::ranges::all_of(query.sql, [](char byte) { return static_cast<unsigned char>(byte) < 0x80; }))
     return statement;
   // In UTF-8, invalid bytes can only be within a literal or a comment, where they do no harm.
@@ -82,7 +86,7 @@ Result<bool> TransactionBuilder::add(const Event& event, const std::string& file
   if (const auto* rows = std::get_if<Rows>(&event.body)) {
     add_rows(*rows);
   } else if (const auto* query = std::get_if<Query>(&event.body)) {
-    return add_query(*query);
+    return add_query(event.header, *query);
   } else if (std::holds_alternative<Commit>(event.body)) {
     return end(Transaction::Kind::complete);
   } else if (const auto* prepare = std::get_if<XaPrepare>(&event.body)) {
@@ -132,7 +136,7 @@ Result<bool> TransactionBuilder::add_outside(const Event& event) {
   return transaction_.previous_gtids || std::holds_alternative<Ignored>(event.body);
 }
 
-Result<bool> TransactionBuilder::add_query(const Query& query) {
+Result<bool> TransactionBuilder::add_query(const mysql_binlog::Header& header, const Query& query) {
   if (query.sql == "BEGIN" || query.sql.starts_with("XA START")) {
     state_ = State::inside;
     transaction_.begin_position = position_;
@@ -142,7 +146,7 @@ Result<bool> TransactionBuilder::add_query(const Query& query) {
   if (query.sql == "COMMIT") return end(Transaction::Kind::complete);
   if (is_control(query.sql)) return add_control(query);
   // A statement on its own is never larger than its event was.
-  if (!is_alter_pending_ && (state_ != State::inside || has_room(query.sql.size()))) push(statement_of(query));
+  if (!is_alter_pending_ && (state_ != State::inside || has_room(query.sql.size()))) push(statement_of(header, query));
   return state_ != State::inside && end(Transaction::Kind::complete);
 }
 

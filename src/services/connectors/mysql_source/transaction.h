@@ -38,6 +38,10 @@ struct Statement {
   std::string sql;  // in UTF-8
   mysql_schema::Session session;
   std::string problem;  // why `sql` may not be what the server has read
+  std::uint32_t server_id = 0;
+  std::uint32_t thread = 0;
+  // It has used a temporary table or CONNECTION_ID(), or an earlier statement of its stored procedure has.
+  bool is_thread_specific = false;
 };
 
 // For include.query.
@@ -113,7 +117,7 @@ class TransactionBuilder {
   void begin(const mysql_binlog::Header& header, const std::string& file);
   bool end(Transaction::Kind kind);
   Result<bool> add_outside(const mysql_binlog::Event& event);
-  Result<bool> add_query(const mysql_binlog::Query& query);
+  Result<bool> add_query(const mysql_binlog::Header& header, const mysql_binlog::Query& query);
   Result<bool> add_control(const mysql_binlog::Query& query);
   Result<void> roll_back_to(const std::string& savepoint);
   void add_rows(const mysql_binlog::Rows& rows);

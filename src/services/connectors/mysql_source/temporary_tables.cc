@@ -1,0 +1,93 @@
+#include "services/connectors/mysql_source/temporary_tables.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "foundation/base/try.h"
+#include "services/connectors/mysql_schema/names.h"
+
+namespace highwater::connect::mysql_source {
+namespace {
+
+using mysql_schema::Effect;
+
+constexpr std::size_t max_tables = 1000;  // each offset lists them
+
+}  // namespace
+
+TemporaryTable TemporaryTables::key(const Statement& statement, const TableId& id) const {
+  if (dialect_.lower_case_table_names == 0) return {statement.server_id, statement.thread, id.database, id.table};
+  return {statement.server_id, statement.thread, mysql_schema::lower_case(id.database),
+          mysql_schema::lower_case(id.table)};
+}
+
+bool TemporaryTables::rename(const Statement& statement, const TableId& from, const TableId& to) {
+  if (tables_.erase(key(statement, from)) == 0) return false;
+  tables_.insert(key(statement, to));
+  return true;
+}
+
+TaskResult<bool> TemporaryTables::follow(const Statement& statement, const Coordinates& at) {
+  if (tables_.empty() && !statement.is_thread_specific) return false;
+  const auto effect = mysql_schema::Catalog(dialect_).apply(statement.sql, statement.session);
+  if (!effect || effect->tables.empty()) return false;
+  const std::vector<TableId>& named = effect->tables;
+  if (effect->verb == Effect::Verb::create_temporary) {
+    tables_.insert(key(statement, named.front()));
+    if (tables_.size() <= max_tables) return true;
+    return fatal(
+        fmt::format("The binlog has more than {} temporary tables at {}. Every session needs binlog_format=ROW; "
+                    "then set the connector's offset to its file and pos alone",
+                    max_tables, at.text()));
+  }
+  if (effect->verb == Effect::Verb::drop_temporary) {
+    for (const TableId& id : named) tables_.erase(key(statement, id));
+    return true;
+  }
+  // MySQL's RENAME TABLE does not see temporary tables.
+  if (effect->verb == Effect::Verb::rename && dialect_.mariadb) {
+    std::size_t renamed = 0;
+    for (std::size_t i = 0; i + 1 < named.size(); i += 2)
+      if (rename(statement, named[i], named[i + 1])) renamed += 2;
+    if (renamed > 0 && renamed < named.size()) HW_TRY(refuse_if_captured(*effect, at));
+    return renamed == named.size();
+  }
+  if (effect->verb == Effect::Verb::alter || effect->kind == Effect::Kind::truncate)
+    return follow_change(statement, *effect, at);
+  if (!statement.is_thread_specific) return false;
+  if (effect->original && has(statement, *effect->original)) {
+    HW_TRY(refuse_if_captured(*effect, at));
+    return true;
+  }
+  return effect->kind == Effect::Kind::dml && effect->unknown.empty() &&
+         std::ranges::all_of(named, [&](const TableId& id) { return has(statement, id); });
+}
+
+bool TemporaryTables::follow_change(const Statement& statement, const Effect& effect, const Coordinates& at) {
+  const TableId& id = effect.tables.front();
+  if (!statement.is_thread_specific) {
+    // After a crash, no DROP is logged, and the ids of threads repeat.
+    tables_.erase(key(statement, id));
+    return false;
+  }
+  if (rename(statement, id, effect.tables.back())) return true;
+  if (options_.reads(id))
+    log_.warn(
+        "The session of the statement at {} may have used a temporary table. The binlog has shown none named {}, so "
+        "the "
+        "statement is applied to the captured table",
+        at.text(), id.to_string());
+  return false;
+}
+
+TaskResult<> TemporaryTables::refuse_if_captured(const Effect& effect, const Coordinates& at) const {
+  const auto captured = std::ranges::find_if(effect.tables, [&](const TableId& id) { return options_.reads(id); });
+  if (captured == effect.tables.end()) return {};
+  return fatal(
+      fmt::format("The statement at {} names {}, and uses both temporary and other tables. Every session needs "
+                  "binlog_format=ROW; then reset the connector's offsets to take a new snapshot",
+                  at.text(), captured->to_string()));
+}
+
+}  // namespace highwater::connect::mysql_source
