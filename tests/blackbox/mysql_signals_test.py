@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import BINARY
 
 from mysql import literal
-from mysql_capture import CaptureTest
+from mysql_capture import IS_MARIADB, CaptureTest
 from waiting import PATIENCE
 
 # Key columns: values in the order of the key, which is not that of their bytes or their text.
@@ -184,6 +184,35 @@ class Signals(CaptureTest):
                 self.assertEqual(self.database.value(f"SELECT n FROM {name}"), 0)
                 self.database.sql(f"SET GLOBAL {switch}_enabled = OFF")
             self.assertEqual(self.all_rows(name), [("u", {"id": 1, "n": 1}), ("r", {"id": 1, "n": 1})])
+
+    @contextlib.contextmanager
+    def unseen_xa_commit(self, name):
+        """The state within MariaDB's XA COMMIT, which nothing can hold: the binlog has it, and the transaction is still prepared."""
+        prepare = f"XA START 'é', 'b', 7; UPDATE {name} SET n = 1; XA END 'é', 'b', 7; XA PREPARE 'é', 'b', 7"
+        with self.database.session() as session:
+            session.sql(f"{prepare}; XA COMMIT 'é', 'b', 7; SET sql_log_bin = 0; UPDATE {name} SET n = 0; {prepare}")
+            try:
+                yield
+            finally:
+                session.sql("XA COMMIT 'é', 'b', 7")
+
+    @unittest.skipUnless(IS_MARIADB, "MySQL's positions are those of visible commits")
+    def test_a_chunk_waits_for_an_xa_commit_that_is_not_visible(self):
+        self.database.sql("CREATE TABLE decided (id int PRIMARY KEY, n int); INSERT INTO decided VALUES (1, 0)")
+        self.listen("decided")
+        with self.unseen_xa_commit("decided"):
+            self.signal("decided", "execute-snapshot", {"data-collections": ["shop.decided"]})
+            self.lab.wait("two chunks or a row", lambda: self.database.value("SELECT COUNT(*) FROM decided_signals") > 3 or len(self.rows("decided", 1)) > 1)
+        self.assertEqual(self.all_rows("decided"), [("u", {"id": 1, "n": 1}), ("r", {"id": 1, "n": 1})])
+
+    @unittest.skipUnless(IS_MARIADB, "MySQL's positions are those of visible commits")
+    def test_a_snapshot_without_a_lock_is_followed_by_an_xa_commit_that_it_did_not_see(self):
+        self.database.sql("CREATE TABLE missed (id int PRIMARY KEY, n int); INSERT INTO missed VALUES (1, 0)")
+        with self.unseen_xa_commit("missed"):
+            self.database.sql("FLUSH BINARY LOGS")
+            self.stream("missed", config={"snapshot.locking.mode": "none"})
+        self.database.sql("INSERT INTO missed VALUES (2, 2)")
+        self.assertEqual([(operation, row["n"]) for operation, row in self.rows("missed", 2)[:2]], [("r", 0), ("u", 1)])
 
     def test_a_snapshot_is_paused_resumed_and_stopped_while_its_query_runs(self):
         self.database.sql("CREATE TABLE paused (id int PRIMARY KEY, n int)")

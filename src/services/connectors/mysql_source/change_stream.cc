@@ -67,6 +67,7 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
   // After a failover, the new server's binlog can have delivered transactions after others.
   const bool is_delivered = transaction.gtid && position.gtids && !reader_.log().server().dialect.mariadb &&
                             position.gtids->contains(*transaction.gtid);
+  if (transaction.kind == xa_prepare || transaction.kind == xa_commit) incremental_.on_xa(transaction);
   if (transaction.kind == xa_prepare) prepared_.add(transaction);
   if (transaction.kind == xa_rollback || (transaction.kind == xa_commit && is_delivered))
     prepared_.forget(transaction.xid);

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "foundation/base/try.h"
@@ -110,7 +111,7 @@ TaskResult<> ChunkQuery::read_between_watermarks(const ChunkRequest& request, Ch
   std::string_view unusable = watermark_error_;
   if (!may_write) unusable = "there is no signal.data.collection, or read.only is true";
   if (server_.variables["binlog_order_commits"] == "OFF") unusable = "the server has binlog_order_commits=OFF";
-  HW_ASSIGN(const bool is_current, begin_view(request.streamed, unusable));
+  HW_ASSIGN(const bool is_current, begin_view(request, unusable));
   if (is_current) {
     HW_TRY(read_range(request, chunk));
   } else {
@@ -135,8 +136,15 @@ TaskResult<> ChunkQuery::write_watermark(const std::string& statement) {
 }
 
 // Starts the transaction. False if it may not see all that was streamed.
-TaskResult<bool> ChunkQuery::begin_view(const Position& streamed, std::string_view unusable_watermark) {
+TaskResult<bool> ChunkQuery::begin_view(const ChunkRequest& request, std::string_view unusable_watermark) {
+  const Position& streamed = request.streamed;
   bool is_current = true;
+  if (server_.dialect.mariadb && !request.xa_commits.empty()) {
+    HW_ASSIGN(const std::set<std::string> prepared, list_prepared(*connection_));
+    is_current = std::ranges::none_of(prepared, [&](const std::string& xid) {
+      return std::ranges::binary_search(request.xa_commits, std::hash<std::string>()(xid));
+    });
+  }
   if (!server_.dialect.mariadb && !unusable_watermark.empty()) {
     HW_ASSIGN(const Position visible, read_log_end(*connection_));
     if (!visible.gtids || !streamed.gtids)
@@ -145,7 +153,7 @@ TaskResult<bool> ChunkQuery::begin_view(const Position& streamed, std::string_vi
     is_current = visible.gtids->contains_all(*streamed.gtids);
   }
   HW_TRY(connection_->execute("START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT"));
-  if (!server_.dialect.mariadb) return is_current;
+  if (!server_.dialect.mariadb || !is_current) return is_current;
   HW_ASSIGN(const mysql::Rows view, connection_->query("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'"));
   return Coordinates{view.text(0, 1), static_cast<std::uint64_t>(view.integer(1, 1))} >= streamed.at;
 }

@@ -30,6 +30,7 @@ struct ChunkRequest {
   capture::SnapshotProgress progress;
   std::int64_t rows = 0;  // and all that equal the last in the order
   Position streamed;
+  std::vector<std::size_t> xa_commits;  // the sorted hashes of the last XIDs that were streamed as committed
 };
 
 struct Chunk {
@@ -62,7 +63,7 @@ class ChunkQuery {
   TaskResult<> connect();
   TaskResult<> read_between_watermarks(const ChunkRequest& request, Chunk& chunk);
   TaskResult<> write_watermark(const std::string& statement);
-  TaskResult<bool> begin_view(const Position& streamed, std::string_view unusable_watermark);
+  TaskResult<bool> begin_view(const ChunkRequest& request, std::string_view unusable_watermark);
   TaskResult<> read_range(const ChunkRequest& request, Chunk& chunk);
   TaskResult<std::string> order_definition(const ChunkRequest& request);
   TaskResult<Texts> find_end(const ChunkRequest& request);

@@ -14,6 +14,7 @@ namespace {
 using Cells = std::vector<std::size_t>;
 
 constexpr std::size_t max_changed_keys = 100'000;  // then the stream waits for the query
+constexpr std::size_t max_xa_commits = 4096;       // each that is not visible yet occupies a session
 constexpr Milliseconds first_delay{10};
 constexpr Milliseconds longest_delay{1000};
 constexpr Milliseconds longest_check_interval{50};  // of a running query
@@ -130,6 +131,16 @@ void IncrementalSnapshot::on_statement(const mysql_schema::Effect& effect) {
   if (is_changed) discard_window();
 }
 
+void IncrementalSnapshot::on_xa(const Transaction& transaction) {
+  const std::size_t hash = std::hash<std::string>()(transaction.xid);
+  if (transaction.kind == Transaction::Kind::xa_commit) {
+    if (xa_commits_.size() == max_xa_commits) xa_commits_.pop_front();
+    xa_commits_.push_back(hash);
+  } else {
+    std::erase(xa_commits_, hash);  // the XID is used again
+  }
+}
+
 void IncrementalSnapshot::discard_window() {
   if (window_ && !window_->chunk) reader_.reset();
   window_.reset();
@@ -214,7 +225,9 @@ TaskResult<ChunkRequest> IncrementalSnapshot::make_request(const Table& table, c
                        .condition = wanted.condition,
                        .progress = queue_.progress,
                        .rows = chunk_rows_,
-                       .streamed = position};
+                       .streamed = position,
+                       .xa_commits = {xa_commits_.begin(), xa_commits_.end()}};
+  std::ranges::sort(request.xa_commits);
   HW_ASSIGN(const Cells cells, order_cells(table, wanted.surrogate_key));
   for (const std::size_t cell : cells) {
     const mysql_schema::Column& column = table.definition().columns[cell];

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ class IncrementalSnapshot {
   // An inserted row, whose first columns are id, type and data.
   TaskResult<> on_signal_row(const mysql_schema::Table& definition, Table::Cells row);
   void on_statement(const mysql_schema::Effect& effect);
+  // The prepare or the commit of an XA transaction.
+  void on_xa(const Transaction& transaction);
   // With each batch of the stream, which ends at `offset`. Adds the rows of a chunk.
   TaskResult<> advance(const Offset& offset, SourceBatch& batch);
   // When advance() has work even if the stream stands still.
@@ -71,6 +74,7 @@ class IncrementalSnapshot {
   std::optional<capture::SignalTopic> signal_topic_;
   capture::SnapshotQueue queue_;
   bool has_changed_ = false;
+  std::deque<std::size_t> xa_commits_;  // as in ChunkRequest, but in the order of the binlog
   // The rest is about the first request.
   std::optional<TableId> table_id_;
   std::int64_t chunk_rows_;  // less than configured while rows are large

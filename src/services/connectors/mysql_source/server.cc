@@ -132,4 +132,17 @@ TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connectio
   return files;
 }
 
+TaskResult<std::set<std::string>> list_prepared(mysql::Connection& connection) {
+  const auto rows = connection.query("XA RECOVER");
+  if (!rows) return during("Listing the prepared XA transactions", rows.error());
+  std::set<std::string> xids;
+  for (int row = 0; row < rows->size(); ++row) {
+    std::string digits;
+    for (const char byte : rows->text(row, 3)) digits += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+    const std::size_t split = std::min(digits.size(), 2 * static_cast<std::size_t>(rows->integer(row, 1)));
+    xids.insert(fmt::format("X'{}',X'{}',{}", digits.substr(0, split), digits.substr(split), rows->text(row, 0)));
+  }
+  return xids;
+}
+
 }  // namespace highwater::connect::mysql_source

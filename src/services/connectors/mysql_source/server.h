@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,6 +35,10 @@ TaskResult<> check_binlog_filters(mysql::Connection& connection, std::span<const
 TaskResult<Position> read_log_end(mysql::Connection& connection);
 // The end of each file, oldest first. There is at least one.
 TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connection);
+
+// MariaDB's prepared XA transactions, with their XIDs as in the binlog. Its XA COMMIT advances the position of new
+// views before they see the rows, and the transaction is listed until they do.
+TaskResult<std::set<std::string>> list_prepared(mysql::Connection& connection);
 
 // Puts `action` before the text of an error.
 std::unexpected<TaskError> during(std::string_view action, const TaskError& error);

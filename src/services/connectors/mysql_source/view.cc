@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 
 #include "foundation/base/try.h"
 #include "foundation/base/whole_number.h"
@@ -14,6 +15,7 @@ namespace highwater::connect::mysql_source {
 namespace {
 
 constexpr int max_attempts = 5;
+constexpr std::string_view start_transaction = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 
 bool is_denied(const mysql::Connection& connection) {
   using namespace mysql::error_code;
@@ -87,9 +89,11 @@ class ViewOpener {
       HW_ASSIGN(view.position, view.lock ? read_log_end(connection) : read_visible_position(connection));
       if (view.lock) view.position.server = server_.identity;
     }
-    HW_TRY(connection.execute("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"));
+    HW_TRY(connection.execute(start_transaction));
     if (server_.dialect.mariadb) {
       HW_ASSIGN(view.position, read_snapshot_position(connection));
+      // The global read lock waits for an XA COMMIT.
+      if (!has_global_lock_ && options_.streams()) HW_TRY(restart_before_xa_commits(view));
     }
     // The transaction could not read a table that is rebuilt later.
     for (const TableId& id : view.tables) {
@@ -108,8 +112,9 @@ class ViewOpener {
     HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
     HW_TRY(connection.execute("SET SESSION wait_timeout = 2147483"));
     auto locked = connection.execute("FLUSH TABLES WITH READ LOCK");
+    has_global_lock_ = locked.has_value();
     const bool is_extended = options_.locking == Locking::extended;
-    // MariaDB's position is exact without a lock.
+    // MariaDB tells the position without a lock.
     const bool may_lock_tables = is_extended || (options_.locking == Locking::minimal && !server_.dialect.mariadb);
     if (!locked && is_denied(connection) && may_lock_tables && !view.tables.empty()) {
       context_.log().info("Locking the tables, because the user may not take the global read lock");
@@ -140,6 +145,43 @@ class ViewOpener {
     return position;
   }
 
+  // An XA COMMIT before the first view is visible to a second one, unless it is listed as prepared between them. The
+  // stream starts at the first that may not be visible.
+  TaskResult<> restart_before_xa_commits(View& view) const {
+    const Coordinates first = view.position.at;
+    HW_ASSIGN(const std::set<std::string> prepared, list_prepared(view.connection));
+    HW_TRY(view.connection.execute(start_transaction));
+    HW_ASSIGN(view.position, read_snapshot_position(view.connection));
+    Position from{.at = first, .server = server_.identity};
+    if (!prepared.empty()) {
+      // The commit may have filled the previous file.
+      HW_ASSIGN(const std::vector<Coordinates> files, list_log_files(view.connection));
+      const auto file = std::ranges::find(files, first.file, &Coordinates::file);
+      from.at = {file == files.begin() ? first.file : std::prev(file)->file};
+    }
+    if (from.at == view.position.at) return {};
+    std::map<std::string, Coordinates> doubtful;
+    std::optional<Coordinates> last_ddl;
+    const auto on_statement = [&](const Statement& statement, const Coordinates& at) {
+      if (is_ddl(statement)) last_ddl = at;
+    };
+    const auto on_transaction = [&](const Transaction& seen) {
+      if (seen.kind == Transaction::Kind::xa_prepare) doubtful.erase(seen.xid);  // its last use has ended
+      if (seen.kind == Transaction::Kind::xa_commit && (seen.end > first || prepared.contains(seen.xid)))
+        doubtful[seen.xid] = seen.content.start;
+    };
+    HW_TRY(scan_log(from, view.position.at, {on_statement, on_transaction}, options_, context_));
+    for (const auto& [xid, start] : doubtful) view.position.at = std::min(view.position.at, start);
+    if (last_ddl && *last_ddl >= view.position.at)
+      return retriable("An XA transaction committed and a table changed while the snapshot started");
+    return {};
+  }
+
+  bool is_ddl(const Statement& statement) const {
+    const auto effect = mysql_schema::Catalog(server_.dialect).apply(statement.sql, statement.session);
+    return effect && effect->kind == mysql_schema::Effect::Kind::schema;
+  }
+
   // MySQL writes a transaction to the binlog before it becomes visible, so the end of the binlog would be too late.
   TaskResult<Position> read_visible_position(mysql::Connection& connection) const {
     HW_ASSIGN(Position end, read_log_end(connection));
@@ -159,15 +201,14 @@ class ViewOpener {
   TaskResult<Position> step_back(const Coordinates& end, std::size_t count) const {
     Position position{.at = {end.file}, .server = server_.identity};
     std::deque<Coordinates> starts;
-    bool is_ddl = false;
+    bool has_ddl = false;
     const auto on_statement = [&](const Statement& statement, const Coordinates&) {
-      const auto effect = mysql_schema::Catalog(server_.dialect).apply(statement.sql, statement.session);
-      is_ddl = is_ddl || (effect && effect->kind == mysql_schema::Effect::Kind::schema);
+      has_ddl = has_ddl || is_ddl(statement);
     };
     const auto on_transaction = [&](const Transaction& transaction) {
       if (transaction.kind != Transaction::Kind::none) starts.push_back(transaction.content.start);
       if (starts.size() > count) starts.pop_front();
-      if (std::exchange(is_ddl, false)) starts.clear();
+      if (std::exchange(has_ddl, false)) starts.clear();
     };
     HW_TRY(scan_log(position, end, {on_statement, on_transaction}, options_, context_));
     position.at = starts.empty() ? end : starts.front();
@@ -195,6 +236,7 @@ class ViewOpener {
   const Server& server_;
   const Options& options_;
   const TaskContext& context_;
+  bool has_global_lock_ = false;
 };
 
 }  // namespace

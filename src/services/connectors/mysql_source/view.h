@@ -1,6 +1,6 @@
 // A transaction that sees the database at a position of the binlog, and the definitions there. The stream from that
-// position has every commit that the transaction does not see. Only on MySQL without any lock can it also have some
-// that the transaction sees.
+// position has every commit that the transaction does not see. Only without any lock can it also have some that the
+// transaction sees: on MySQL, and on MariaDB after an XA COMMIT.
 #pragma once
 
 #include <optional>
