@@ -85,7 +85,20 @@ class Types(CaptureTest):
     def test_a_label_that_the_server_cannot_print_is_taken_from_the_binlog(self):
         self.database.sql("CREATE TABLE labels (one enum('why?', '😀'), many set('a', '😀b')); INSERT INTO labels VALUES (2, 3)")
         self.assertEqual(self.both("labels"), [{"one": "😀", "many": "a,😀b"}] * 2)
-        self.wait_for_log("A label of shop.labels.one has a '?'")
+
+    def test_such_a_label_is_taken_from_the_server_if_the_binlog_lacks_it(self):
+        self.database.sql("SET GLOBAL binlog_row_metadata = MINIMAL")
+        self.addCleanup(self.database.sql, "SET GLOBAL binlog_row_metadata = FULL")
+        self.database.sql("CREATE TABLE asked (one enum('why?', '😀', '😁') NOT NULL, many set('a', '?', '😀b')); INSERT INTO asked VALUES (3, 1)")
+        self.stream("asked")
+        self.database.sql("INSERT INTO asked VALUES (1, 2), (2, 7)")
+        self.assertEqual([row for _, row in self.rows("asked", 3)[1:]], [{"one": "why?", "many": "?"}, {"one": "😀", "many": "a,?,😀b"}])
+        self.stop("asked")
+        self.database.sql("INSERT INTO asked VALUES (1, 1); DROP TABLE asked")
+        self.resume("asked")
+        self.fails("asked", "shop.asked.one", "highwater.literal.label.columns")
+        self.capture("asked", config={"highwater.literal.label.columns": "shop.asked.*"})
+        self.assertEqual(self.rows("asked", 4)[-1], ("c", {"one": "why?", "many": "a"}))
 
     def test_a_value_that_the_schema_cannot_hold_fails_the_task(self):
         self.database.sql("CREATE TABLE wide (large bigint unsigned); INSERT INTO wide VALUES (18446744073709551615)")

@@ -239,8 +239,7 @@ TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
   auto known = bindings_.find(rows.table.get());
   if (known == bindings_.end()) {
     const TableId id{rows.table->database, rows.table->table};
-    HW_TRY(schemas_.table(id, position_after()));  // which may have to fetch the definition
-    schemas_.adopt_labels(*rows.table);
+    HW_TRY(schemas_.adopt_labels(*rows.table, position_after()));
     HW_ASSIGN(auto table, schemas_.table(id, position_after()));
     auto formats = table->formats_for(*rows.table);
     if (!formats)

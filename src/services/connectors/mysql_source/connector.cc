@@ -58,6 +58,8 @@ Keys capture_keys() {
       {"time.precision.mode", string, "adaptive_time_microseconds", "The types of times.",
        "adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
       {"bigint.unsigned.handling.mode", string, "long", "The type of BIGINT UNSIGNED.", "long,precise"},
+      {"highwater.literal.label.columns", list, unset,
+       "Patterns of the ENUM and SET columns in whose labels a '?' is one."},
       {"enable.time.adjuster", boolean, "true", "Read years of two digits as 1970 to 2069."},
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},
       {"boolean.type", string, unset, "The class TinyIntOneToBooleanConverter."},

@@ -125,7 +125,8 @@ Options::Options(Config& config, std::string_view connector)
                                      ? config.flag("include.schema.comments")
                                      : connector == "mariadb" && writes_schema_changes,
             .booleans = read_booleans(config)},
-      boolean_columns(config, "boolean.selector") {
+      boolean_columns(config, "boolean.selector"),
+      literal_label_columns(config, "highwater.literal.label.columns") {
   if (snapshot_mode == "schema_only_recovery") snapshot_mode = "recovery";
   for (auto& [table, query] : std::exchange(snapshot_queries, {})) snapshot_queries[unquoted(table)] = std::move(query);
   for (std::string& table : signal_tables) table = unquoted(table);

@@ -53,6 +53,7 @@ struct Options : capture::Options {
   bool includes_query;
   mysql_types::TypeOptions types;     // `booleans` applies only to the next
   capture::Patterns boolean_columns;  // empty: all
+  capture::Patterns literal_label_columns;
 };
 
 // mysql, sys and the like, which are never captured.

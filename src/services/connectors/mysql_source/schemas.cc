@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "foundation/base/try.h"
+#include "services/connectors/mysql_source/labels.h"
 
 namespace highwater::connect::mysql_source {
 
@@ -82,7 +83,10 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
     if (options_.stores(id) && !catalog_.has_database(id.database)) HW_TRY(fetch_database(id.database, after));
   effect = catalog_.apply(statement.sql, statement.session);
   if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
-  for (const TableId& id : changed_tables(*effect)) tables_.erase(id);
+  for (const TableId& id : changed_tables(*effect)) {
+    tables_.erase(id);
+    labeled_.erase(id);
+  }
   HW_TRY(history_.append({.position = after,
                           .ddl = statement.sql,
                           .session = statement.session,
@@ -143,13 +147,43 @@ std::vector<TableId> Schemas::captured_tables() const {
   return ids;
 }
 
-void Schemas::adopt_labels(const mysql_binlog::TableMap& map) {
-  const TableId id{map.database, map.table};
-  const auto definition = catalog_.find(id);
-  if (!definition) return;
-  for (std::size_t cell = 0; cell < std::min(map.columns.size(), definition->columns.size()); ++cell)
-    if (auto labels = mysql_types::restored_labels(definition->columns[cell], map.columns[cell]))
-      catalog_.set_labels(id, definition->columns[cell].name, std::move(*labels));
+TaskResult<> Schemas::adopt_labels(const mysql_binlog::TableMap& map, const Position& position) {
+  HW_ASSIGN(const auto known, table({map.database, map.table}, position));
+  const TableId& id = known->definition().id;
+  if (labeled_[id].get() == &known->definition()) return {};
+  const std::vector<mysql_schema::Column>& columns = known->definition().columns;
+  for (std::size_t cell = 0; cell < std::min(map.columns.size(), columns.size()); ++cell) {
+    const mysql_schema::Column& column = columns[cell];
+    if (auto labels = mysql_types::restored_labels(column, map.columns[cell]))
+      catalog_.set_labels(id, column.name, std::move(*labels));
+    if (!map.columns[cell].members.empty() || !known->events().uses(cell) || !mysql_types::has_doubtful_labels(column))
+      continue;
+    const std::string name = id.to_string() + "." + column.name;
+    if (options_.literal_label_columns.matches(name)) continue;
+    if (const auto fetched = fetch_labels(id, column, position); !fetched)
+      return std::unexpected(
+          TaskError{fetched.error().kind, fmt::format("A label of {} has a '?', which the server also prints for a "
+                                                      "character beyond U+FFFF. If it is a '?', add the "
+                                                      "column to highwater.literal.label.columns. Reading the label, "
+                                                      "for which MySQL needs the right CREATE TEMPORARY TABLES, "
+                                                      "failed: {}",
+                                                      name, fetched.error().text)});
+  }
+  labeled_[id] = catalog_.find(id);
+  return {};
+}
+
+TaskResult<> Schemas::fetch_labels(const TableId& id, const mysql_schema::Column& column, const Position& position) {
+  HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
+  HW_ASSIGN(std::vector<std::string> labels, read_labels(connection, id, column));
+  if (labels == column.labels) return {};
+  // Such labels can change without a visible difference.
+  HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
+  if (const auto change = changed.find(id); change != changed.end())
+    return fatal(fmt::format("The table was changed at {}; reset the connector's offsets to take a new snapshot",
+                             change->second.text()));
+  catalog_.set_labels(id, column.name, std::move(labels));
+  return {};
 }
 
 }  // namespace highwater::connect::mysql_source

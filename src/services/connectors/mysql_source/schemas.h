@@ -33,8 +33,9 @@ class Schemas {
   // `position`.
   TaskResult<std::shared_ptr<const Table>> table(const TableId& id, const Position& position);
 
-  // Takes those labels of ENUM and SET columns from the map that SHOW CREATE TABLE could not print.
-  void adopt_labels(const mysql_binlog::TableMap& map);
+  // Takes the labels of ENUM and SET columns that SHOW CREATE TABLE could not print from the map, or else from the
+  // server.
+  TaskResult<> adopt_labels(const mysql_binlog::TableMap& map, const Position& position);
 
   const mysql_schema::Catalog& catalog() const { return catalog_; }
   std::vector<TableId> captured_tables() const;
@@ -44,6 +45,7 @@ class Schemas {
   TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position);
   TaskResult<> fetch(const TableId& id, const Position& position);
   TaskResult<> fetch_database(const std::string& name, const Position& position);
+  TaskResult<> fetch_labels(const TableId& id, const mysql_schema::Column& column, const Position& position);
   bool concerns(const mysql_schema::Effect& effect) const;
 
   const Server& server_;
@@ -51,7 +53,8 @@ class Schemas {
   SourceContext& context_;
   History history_;
   mysql_schema::Catalog catalog_;
-  std::map<TableId, std::shared_ptr<const Table>> tables_;  // made from catalog_ on demand
+  std::map<TableId, std::shared_ptr<const Table>> tables_;                 // made from catalog_ on demand
+  std::map<TableId, std::shared_ptr<const mysql_schema::Table>> labeled_;  // definitions whose labels are certain
 };
 
 }  // namespace highwater::connect::mysql_source

@@ -99,11 +99,6 @@ Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definitio
                       ? type->schema_with_source_type().with_parameter("__debezium.source.column.name", column.name)
                       : type->schema();
     info.key_schema = type->schema();
-    if (mysql_types::has_doubtful_labels(column))
-      log.warn(
-          "A label of {} has a '?', which SHOW CREATE TABLE also prints for a character beyond U+FFFF. If it is "
-          "one, the server needs binlog_row_metadata=FULL, or events from the binlog have the '?'",
-          full_name);
     info.is_plain = type->is_plain();
     types.back() = std::move(*type);
   }
