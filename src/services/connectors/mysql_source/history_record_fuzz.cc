@@ -10,12 +10,14 @@
 
 namespace highwater::fuzz {
 
+using SourceOffset = connect::mysql_source::Offset;
+
 void run(ByteView input) {
   using namespace connect::mysql_source;
   const std::string_view text = as_text(input);
-  const auto offset = Offset::from_json(Json::parse(text.substr(0, text.find('\n'))).value_or(Json()));
+  const auto offset = SourceOffset::from_json(Json::parse(text.substr(0, text.find('\n'))).value_or(Json()));
   if (!offset) return;
-  HW_CHECK(Offset::from_json(offset->to_json()).has_value());
+  HW_CHECK(SourceOffset::from_json(offset->to_json()).has_value());
   HistoryChain chain(*offset);
   std::int64_t count = 0;
   for (const auto part : std::views::split(text, '\n')) {
@@ -33,7 +35,7 @@ std::vector<Input> seeds() {
   std::vector<Input> all;
   for (const std::string& offset :
        {std::string(R"({"gtids":"0-1-3","snapshot":true})"),
-        Offset{.position = {.at = {"b.1", 9}}, .history = history_id_text(history_id(own))}.to_json().dump()}) {
+        SourceOffset{.position = {.at = {"b.1", 9}}, .history = history_id_text(history_id(own))}.to_json().dump()}) {
     const std::string text = offset + records;
     all.emplace_back(text.begin(), text.end());
   }
