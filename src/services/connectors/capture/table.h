@@ -66,7 +66,6 @@ class Table {
   const std::string& full_name() const { return name_; }
   const std::string& topic() const { return topic_; }
   std::span<const Column> key_columns() const { return key_columns_; }
-  std::span<const Column> value_columns() const { return value_columns_; }
   // Whether events need this cell of a row.
   bool uses(std::size_t cell) const;
 

@@ -24,7 +24,6 @@ struct Server {
 
   bool is_mariadb() const { return flavor == Flavor::mariadb; }
   bool is_mysql_since(int first) const { return flavor == Flavor::mysql && release >= first; }
-  bool is_mariadb_since(int first) const { return flavor == Flavor::mariadb && release >= first; }
 };
 
 // From `required` on, a server without TLS is refused before the login.

@@ -74,9 +74,6 @@ class GtidSet {
 
   const std::map<GtidSource, std::vector<Interval>>& intervals() const { return intervals_; }
   const std::map<std::uint32_t, MariadbGtid>& domains() const { return domains_; }
-  // For gtid.source.includes and gtid.source.excludes.
-  void erase(const GtidSource& source) { intervals_.erase(source); }
-  void erase_domain(std::uint32_t domain) { domains_.erase(domain); }
 
   bool operator==(const GtidSet&) const = default;
 

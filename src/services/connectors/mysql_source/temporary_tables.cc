@@ -75,8 +75,7 @@ bool TemporaryTables::follow_change(const Statement& statement, const Effect& ef
   if (options_.reads(id))
     log_.warn(
         "The session of the statement at {} may have used a temporary table. The binlog has shown none named {}, so "
-        "the "
-        "statement is applied to the captured table",
+        "the statement is applied to the captured table",
         at.text(), id.to_string());
   return false;
 }

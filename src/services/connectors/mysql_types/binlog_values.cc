@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "foundation/base/try.h"
+#include "services/connectors/mysql_binlog/gtid.h"
 #include "services/connectors/mysql_types/column_type.h"
 #include "services/connectors/mysql_types/timestamp_text.h"
 #include "services/datetime/calendar.h"
@@ -35,10 +36,9 @@ std::string zero_padded(std::string_view bytes, std::size_t size) {
 }
 
 std::string uuid_text(std::string_view bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < 16; ++i)
-    text += fmt::format("{}{:02x}", i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", static_cast<std::uint8_t>(bytes[i]));
-  return text;
+  mysql_binlog::GtidSource source;
+  std::memcpy(source.uuid.data(), bytes.data(), source.uuid.size());
+  return mysql_binlog::uuid_text(source);
 }
 
 std::string inet4_text(std::string_view bytes) {
