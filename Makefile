@@ -34,7 +34,7 @@ demo: setup ## three nodes, the package index streamed in, `kill -9` of a leader
 	@build_support/build.sh release highwater
 	@python3 demo/demo.py
 
-test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=engine/storage or ONLY=kcat runs one
+test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=engine/log/storage or ONLY=kcat runs one
 	@build_support/test.sh "$(ONLY)"
 
 test-full: ## all of that, linters, sanitizers on every module, 200 simulator seeds, the full interop matrix and other platforms

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh [NAME]: builds the release tree and runs every unit test, the simulator's gate, the guards and the black boxes.
-# With NAME (a module such as engine/storage, or a black box such as kcat), builds and runs that test alone.
+# With NAME (a module such as engine/log/storage, or a black box such as kcat), builds and runs that test alone.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 started=$SECONDS
@@ -14,6 +14,10 @@ if [ -n "${1:-}" ]; then
   name=${1%/}
   name=${name#src/}
   name=${name//\//_}
+  # A module of the engine may be named without its group: engine/storage is engine/log/storage.
+  if [[ $name == engine_* ]] && ! grep -qxF -e "$name" <<< "$known"; then
+    name=$(grep -m 1 -x -e "engine_[a-z]*_${name#engine_}" <<< "$known" || echo "$name")
+  fi
   grep -qxF -e "$name" <<< "$known" || name=blackbox_$name
   if ! grep -qxF -e "$name" <<< "$known"; then
     printf 'There is no test named %s. The tests are:\n%s\n' "$1" "$(sort <<< "$known" | xargs | fold -s -w 120)" >&2

@@ -58,60 +58,60 @@ highwater_room(auth/settings DEPS foundation/base machines/sasl io/tls io/linux/
 highwater_room(auth/client DEPS foundation/crypto foundation/json machines/sasl io io/tls io/linux/identity auth/settings)
 highwater_room(auth/server DEPS foundation/crypto machines/metadata machines/sasl io io/linux/identity io/linux/ldap auth/settings)
 highwater_room(engine/routing DEPS foundation/base io)
-highwater_room(engine/journal DEPS foundation/base foundation/crypto protocol/records io TEST_DEPS io/sim)
-highwater_room(engine/storage DEPS foundation/base foundation/compress foundation/crypto protocol/records machines/configs machines/log io
-  engine/journal TEST_DEPS io/sim io/linux)
-highwater_room(engine/remote_storage DEPS foundation/base foundation/compress foundation/crypto foundation/json foundation/wire protocol/records
+highwater_room(engine/log/journal DEPS foundation/base foundation/crypto protocol/records io TEST_DEPS io/sim)
+highwater_room(engine/log/storage DEPS foundation/base foundation/compress foundation/crypto protocol/records machines/configs machines/log io
+  engine/log/journal TEST_DEPS io/sim io/linux)
+highwater_room(engine/remote/storage DEPS foundation/base foundation/compress foundation/crypto foundation/json foundation/wire protocol/records
   machines/configs io LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD TEST_DEPS io/sim)
-highwater_room(engine/metadata_log DEPS foundation/base foundation/crypto foundation/wire protocol/api protocol/messages protocol/records
-  machines/configs machines/log machines/metadata machines/raft io engine/routing engine/storage
+highwater_room(engine/quorum/metadata_log DEPS foundation/base foundation/crypto foundation/wire protocol/api protocol/messages protocol/records
+  machines/configs machines/log machines/metadata machines/raft io engine/routing engine/log/storage
   TEST_DEPS machines/controller io/linux)
-highwater_room(engine/raft DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata machines/raft
-  machines/controller io link engine/metadata_log)
-highwater_room(engine/controller DEPS foundation/base protocol/api protocol/messages machines/controller io link engine/routing
-  engine/metadata_log engine/raft
+highwater_room(engine/quorum/raft DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata machines/raft
+  machines/controller io link engine/quorum/metadata_log)
+highwater_room(engine/quorum/controller DEPS foundation/base protocol/api protocol/messages machines/controller io link engine/routing
+  engine/quorum/metadata_log engine/quorum/raft
   TEST_DEPS io/sim)
-highwater_room(engine/membership DEPS foundation/base foundation/wire protocol/api protocol/messages io link engine/routing
-  engine/metadata_log engine/raft engine/controller)
-highwater_room(engine/liveness DEPS foundation/base protocol/messages machines/liveness machines/replica io link engine/raft
-  engine/controller)
-highwater_room(engine/quorum DEPS engine/metadata_log engine/raft engine/controller engine/membership engine/liveness
+highwater_room(engine/quorum/membership DEPS foundation/base foundation/wire protocol/api protocol/messages io link engine/routing
+  engine/quorum/metadata_log engine/quorum/raft engine/quorum/controller)
+highwater_room(engine/quorum/liveness DEPS foundation/base protocol/messages machines/liveness machines/replica io link engine/quorum/raft
+  engine/quorum/controller)
+highwater_room(engine/quorum DEPS engine/quorum/metadata_log engine/quorum/raft engine/quorum/controller engine/quorum/membership engine/quorum/liveness
   TEST_DEPS io/sim io/linux)
-highwater_room(engine/log_dirs DEPS foundation/base foundation/crypto protocol/records io engine/journal engine/routing engine/storage TEST_DEPS engine/test_node)
-highwater_room(engine/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
-  machines/liveness machines/metadata machines/replica machines/schema io engine/storage engine/log_dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
-highwater_room(engine/log_cleaner DEPS foundation/base machines/log io engine/routing engine/storage engine/log_dirs engine/partition
+highwater_room(engine/log/dirs DEPS foundation/base foundation/crypto protocol/records io engine/log/journal engine/routing engine/log/storage TEST_DEPS engine/test_node)
+highwater_room(engine/replication/partition DEPS foundation/base protocol/api protocol/records machines/configs machines/log
+  machines/liveness machines/metadata machines/replica machines/schema io engine/log/storage engine/log/dirs LIBRARIES PkgConfig::ABSL TEST_DEPS engine/test_node)
+highwater_room(engine/log/cleaner DEPS foundation/base machines/log io engine/routing engine/log/storage engine/log/dirs engine/replication/partition
   TEST_DEPS engine/test_node)
-highwater_room(engine/integrity DEPS foundation/base protocol/records machines/log io engine/storage engine/partition TEST_DEPS io/sim)
-highwater_room(engine/replica_manager DEPS engine/integrity foundation/base protocol/records machines/metadata machines/replica machines/quota io
-  engine/routing engine/storage engine/log_dirs engine/partition engine/log_cleaner LIBRARIES PkgConfig::ABSL
+highwater_room(engine/log/integrity DEPS foundation/base protocol/records machines/log io engine/log/storage engine/replication/partition TEST_DEPS io/sim)
+highwater_room(engine/replication/replica_manager DEPS engine/log/integrity foundation/base protocol/records machines/metadata machines/replica machines/quota io
+  engine/routing engine/log/storage engine/log/dirs engine/replication/partition engine/log/cleaner LIBRARIES PkgConfig::ABSL
   TEST_DEPS io/linux engine/test_node)
 # The storage side of a broker, for the tests of several modules.
 add_library(engine_test_node STATIC engine/test_node/test_node.cc)
-target_link_libraries(engine_test_node PUBLIC engine_replica_manager io_sim doctest_main)
-highwater_room(engine/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replica_manager
-  engine/membership)
-highwater_room(engine/repair DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/replica io link
-  engine/integrity engine/replica_manager engine/membership)
-highwater_room(engine/fetcher DEPS foundation/base protocol/api protocol/messages machines/configs machines/log machines/metadata machines/quota
-  io link engine/routing engine/storage engine/replica_manager LIBRARIES PkgConfig::ABSL
-  TEST_DEPS io/sim io/linux engine/remote_copies engine/test_node)
+target_link_libraries(engine_test_node PUBLIC engine_replication_replica_manager io_sim doctest_main)
+highwater_room(engine/replication/in_sync DEPS foundation/base protocol/api protocol/messages machines/replica io engine/replication/replica_manager
+  engine/quorum/membership)
+highwater_room(engine/replication/repair DEPS foundation/base protocol/api protocol/messages machines/log machines/metadata machines/replica io link
+  engine/log/integrity engine/replication/replica_manager engine/quorum/membership)
+highwater_room(engine/replication/fetcher DEPS foundation/base protocol/api protocol/messages machines/configs machines/log machines/metadata machines/quota
+  io link engine/routing engine/log/storage engine/replication/replica_manager LIBRARIES PkgConfig::ABSL
+  TEST_DEPS io/sim io/linux engine/remote/copies engine/test_node)
 highwater_room(engine/coordination DEPS foundation/base protocol/api protocol/messages protocol/records machines/metadata
-  machines/coordination machines/group machines/share_state machines/txn io link engine/routing engine/storage engine/membership engine/replica_manager
+  machines/coordination machines/group machines/share_state machines/txn io link engine/routing engine/log/storage engine/quorum/membership engine/replication/replica_manager
   TEST_DEPS io/sim engine/test_node)
 highwater_room(engine/share DEPS foundation/base foundation/metrics protocol/api protocol/records machines/log machines/share
-  machines/share_state io engine/routing engine/replica_manager TEST_DEPS io/sim engine/remote_reads engine/test_node)
-highwater_room(engine/remote_reads DEPS foundation/base protocol/records machines/configs machines/log machines/quota machines/tiering io
-  engine/partition engine/remote_storage engine/storage TEST_DEPS io/sim engine/test_node)
-highwater_room(engine/remote_copies DEPS foundation/base protocol/records machines/log machines/tiering io engine/remote_reads
-  engine/remote_storage engine/replica_manager TEST_DEPS io/sim engine/repair engine/test_node)
-highwater_room(engine/tiering DEPS foundation/base protocol/api protocol/messages protocol/records machines/configs machines/quota
-  machines/tiering io link engine/coordination engine/integrity engine/membership engine/remote_storage engine/replica_manager)
+  machines/share_state io engine/routing engine/replication/replica_manager TEST_DEPS io/sim engine/remote/reads engine/test_node)
+highwater_room(engine/remote/reads DEPS foundation/base protocol/records machines/configs machines/log machines/quota machines/tiering io
+  engine/replication/partition engine/remote/storage engine/log/storage TEST_DEPS io/sim engine/test_node)
+highwater_room(engine/remote/copies DEPS foundation/base protocol/records machines/log machines/tiering io engine/remote/reads
+  engine/remote/storage engine/replication/replica_manager TEST_DEPS io/sim engine/replication/repair engine/test_node)
+highwater_room(engine/remote/tiering DEPS foundation/base protocol/api protocol/messages protocol/records machines/configs machines/quota
+  machines/tiering io link engine/coordination engine/log/integrity engine/quorum/membership engine/remote/storage engine/replication/replica_manager)
 highwater_room(server/network DEPS auth/server foundation/metrics foundation/base foundation/wire protocol/api protocol/messages machines/metadata
-  machines/quota machines/access machines/controller io engine/routing engine/metadata_log
+  machines/quota machines/access machines/controller io engine/routing engine/quorum/metadata_log
   TEST_DEPS io/sim)
 highwater_room(server/handlers DEPS foundation/base foundation/compress foundation/crypto foundation/wire protocol/api protocol/messages protocol/records machines/configs
-  machines/metadata machines/controller machines/liveness machines/txn io engine/replica_manager engine/membership engine/coordination engine/share server/network
+  machines/metadata machines/controller machines/liveness machines/txn io engine/replication/replica_manager engine/quorum/membership engine/coordination engine/share server/network
   foundation/regex
   HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
@@ -132,8 +132,8 @@ highwater_room(client/library DEPS foundation/base foundation/compress foundatio
   link client client/balance client/health)
 target_include_directories(client_library PUBLIC ${CMAKE_SOURCE_DIR}/include)
 highwater_client_library()
-highwater_room(node DEPS engine/remote_copies engine/remote_reads engine/tiering engine/auto_balance auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replica_manager engine/quorum
-  engine/fetcher engine/repair engine/in_sync engine/coordination server/network server/handlers node/config http io/linux/identity)
+highwater_room(node DEPS engine/remote/copies engine/remote/reads engine/remote/tiering engine/quorum/auto_balance auth/client auth/server foundation/base machines/configs machines/metadata machines/quota io engine/routing engine/replication/replica_manager engine/quorum
+  engine/replication/fetcher engine/replication/repair engine/replication/in_sync engine/coordination server/network server/handlers node/config http io/linux/identity)
 
 # The tools of Apache Kafka: a room each, on one frame.
 set(tools acls broker_api_versions client_metrics cluster configs console_consumer console_producer console_share_consumer consumer_groups
@@ -169,11 +169,11 @@ highwater_room(program/daemon DEPS foundation/base LIBRARIES Threads::Threads Pk
   TEST_DEPS io/linux)
 add_dependencies(program_daemon version)
 highwater_room(program/launcher DEPS foundation/base io/linux)
-highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/metadata_log
-  engine/integrity engine/log_dirs node node/config)
-highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/journal engine/metadata_log node/config)
-highwater_room(node/process DEPS program/daemon program/launcher foundation/base io/linux engine/metadata_log node/config node/format node node/monitoring
-  engine/remote_storage object_store LIBRARIES Threads::Threads)
+highwater_room(node/format DEPS foundation/base foundation/crypto machines/configs machines/metadata machines/raft io/linux engine/quorum/metadata_log
+  engine/log/integrity engine/log/dirs node node/config)
+highwater_room(node/init DEPS foundation/base machines/configs io/linux engine/log/journal engine/quorum/metadata_log node/config)
+highwater_room(node/process DEPS program/daemon program/launcher foundation/base io/linux engine/quorum/metadata_log node/config node/format node node/monitoring
+  engine/remote/storage object_store LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
 add_executable(highwater ${main_sources})
@@ -202,10 +202,10 @@ endif()
 
 highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
   foundation/json foundation/regex machines/liveness machines/sasl machines/schema io/tls auth/providers node/config tools/frame
-  engine/remote_storage)
+  engine/remote/storage)
 
 # The services and their libraries list their modules beside the code.
-file(GLOB module_lists CONFIGURE_DEPENDS */modules.cmake */*/modules.cmake)
+file(GLOB module_lists CONFIGURE_DEPENDS */modules.cmake */*/modules.cmake engine/*/*/modules.cmake)
 foreach(list ${module_lists})
   include(${list})
 endforeach()

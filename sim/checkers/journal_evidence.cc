@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "engine/journal/journal_scan.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/journal/journal_scan.h"
+#include "engine/log/storage/file_names.h"
 
 namespace highwater::sim {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/storage/checkpoint_text.h"
+#include "engine/log/storage/checkpoint_text.h"
 #include "io/sim/disk.h"
 
 namespace highwater::sim {

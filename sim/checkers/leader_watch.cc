@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "engine/quorum/quorum.h"
 #include "node/components.h"
 #include "node/node.h"

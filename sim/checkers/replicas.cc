@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "engine/storage/checkpoint_text.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
 #include "protocol/records/batch_scan.h"
 
 namespace highwater::sim {

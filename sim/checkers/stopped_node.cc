@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/journal/journal_format.h"
-#include "engine/storage/checkpoint_text.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/journal/journal_format.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
 #include "protocol/records/batch_scan.h"
 
 namespace highwater::sim {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 
-#include "engine/journal/journal_format.h"
-#include "engine/storage/checkpoint_text.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/journal/journal_format.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
 #include "protocol/records/batch_scan.h"
 
 namespace highwater::sim {

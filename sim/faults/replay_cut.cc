@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/journal/journal_format.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/journal/journal_format.h"
+#include "engine/log/storage/file_names.h"
 #include "faults/file_damage.h"
 
 namespace highwater::sim {

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "checkers/replicas.h"
-#include "engine/metadata_log/metadata_publisher.h"
-#include "engine/storage/checkpoint_text.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "node/components.h"
 #include "node/node.h"
 #include "protocol/records/batch_scan.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "engine/metadata_log/format.h"
+#include "engine/quorum/metadata_log/format.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"
 #include "node/node.h"

@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "engine/log_dirs/log_dirs.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"

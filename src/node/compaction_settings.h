@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "machines/configs/topic_settings.h"
 
 namespace highwater::node {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"

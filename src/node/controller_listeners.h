@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/membership/controller_channel.h"
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/membership/controller_channel.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"

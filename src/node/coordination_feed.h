@@ -4,7 +4,7 @@
 
 #include "engine/coordination/coordination_host.h"
 #include "engine/coordination/txn_writes.h"
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "machines/configs/broker_settings.h"
 
 namespace highwater::node {

@@ -4,9 +4,9 @@
 
 #include <vector>
 
-#include "engine/log_dirs/log_dirs.h"
-#include "engine/membership/broker_lifecycle.h"
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/quorum/membership/broker_lifecycle.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "machines/configs/broker_settings.h"
 
 namespace highwater::node {

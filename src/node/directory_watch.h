@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log_dirs/log_dirs.h"
-#include "engine/membership/broker_lifecycle.h"
-#include "engine/membership/controller_channel.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/quorum/membership/broker_lifecycle.h"
+#include "engine/quorum/membership/controller_channel.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"

@@ -1,8 +1,8 @@
 // What the keys of Kafka say of how a broker copies from other replicas.
 #pragma once
 
-#include "engine/fetcher/options.h"
-#include "engine/repair/options.h"
+#include "engine/replication/fetcher/options.h"
+#include "engine/replication/repair/options.h"
 #include "machines/configs/broker_settings.h"
 
 namespace highwater::node {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "engine/partition/leader_lease.h"
-#include "engine/repair/disk_monitor.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/partition/leader_lease.h"
+#include "engine/replication/repair/disk_monitor.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::node {
 

@@ -1,7 +1,7 @@
 // The options of failure detection, from a node's settings.
 #pragma once
 
-#include "engine/liveness/liveness_options.h"
+#include "engine/quorum/liveness/liveness_options.h"
 #include "machines/configs/broker_settings.h"
 
 namespace highwater::node {

@@ -7,15 +7,15 @@
 #include <optional>
 #include <set>
 
-#include "engine/auto_balance/auto_balance.h"
-#include "engine/controller/recovery_driver.h"
-#include "engine/log_cleaner/cleaner_slots.h"
-#include "engine/log_dirs/journal_replay.h"
-#include "engine/log_dirs/log_dirs.h"
-#include "engine/membership/broker_lifecycle.h"
-#include "engine/metadata_log/meta_properties.h"
+#include "engine/log/cleaner/cleaner_slots.h"
+#include "engine/log/dirs/journal_replay.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/quorum/auto_balance/auto_balance.h"
+#include "engine/quorum/controller/recovery_driver.h"
+#include "engine/quorum/membership/broker_lifecycle.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
 #include "engine/quorum/quorum.h"
-#include "engine/replica_manager/partition_owner.h"
+#include "engine/replication/replica_manager/partition_owner.h"
 #include "engine/share/share_node.h"
 #include "machines/configs/values.h"
 #include "node/access_control.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote_storage/remote_storage.h"
+#include "engine/remote/storage/remote_storage.h"
 #include "foundation/base/log.h"
 #include "foundation/base/result.h"
 #include "io/socket.h"
@@ -54,8 +54,8 @@ class Node {
   Node& operator=(const Node&) = delete;
 
   // Takes the directories, loads the metadata log, registers, recovers partitions, opens listeners; returns when
-  // clients are served. The directories must be formatted (engine/metadata_log/format.h). The failure is one sentence
-  // that names the file, key or address and the way out; call stop() after it all the same.
+  // clients are served. The directories must be formatted (engine/quorum/metadata_log/format.h). The failure is one
+  // sentence that names the file, key or address and the way out; call stop() after it all the same.
   io::Task<Result<void>> start();
   // Ends a start() that waits for a controller, with a failure.
   void give_up_start();

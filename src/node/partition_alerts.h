@@ -2,7 +2,7 @@
 // replica on this node although it has no tiered storage. One per node, on core 0.
 #pragma once
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/partition/schema_validator.h"
-#include "engine/replica_manager/partition_owner.h"
-#include "engine/tiering/tierable.h"
+#include "engine/remote/tiering/tierable.h"
+#include "engine/replication/partition/schema_validator.h"
+#include "engine/replication/replica_manager/partition_owner.h"
 #include "machines/configs/dynamic_broker.h"
 #include "machines/configs/stored_topic.h"
 #include "machines/configs/values.h"

@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
-#include "engine/metadata_log/metadata_publisher.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "machines/configs/broker_settings.h"

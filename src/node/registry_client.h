@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/partition/schema_validator.h"
+#include "engine/replication/partition/schema_validator.h"
 #include "io/linux/identity/blocking_worker.h"
 #include "io/linux/identity/http_client.h"
 #include "machines/configs/topic_settings.h"

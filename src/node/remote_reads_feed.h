@@ -1,8 +1,8 @@
 // Owns a core's RemoteReads, and gives it the broker's dynamic settings.
 #pragma once
 
-#include "engine/metadata_log/metadata_publisher.h"
-#include "engine/remote_reads/remote_reads.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
+#include "engine/remote/reads/remote_reads.h"
 #include "machines/configs/broker_settings.h"
 
 namespace highwater::node {

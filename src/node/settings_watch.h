@@ -3,7 +3,7 @@
 // gets into the log. On core 0.
 #pragma once
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "foundation/base/log.h"
 #include "machines/configs/topic_settings.h"
 #include "node/security.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "engine/tiering/tierable.h"
+#include "engine/remote/tiering/tierable.h"
 #include "machines/configs/tiering_settings.h"
 #include "machines/configs/values.h"
 

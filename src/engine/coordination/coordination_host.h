@@ -10,8 +10,8 @@
 #include "engine/coordination/held_requests.h"
 #include "engine/coordination/share_coordinator.h"
 #include "engine/coordination/txn_coordinator.h"
-#include "engine/metadata_log/metadata_publisher.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/coordination/state_loader.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/storage/file_names.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {

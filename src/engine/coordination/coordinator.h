@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "engine/coordination/state_log.h"
-#include "engine/partition/partition.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/partition/partition.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"

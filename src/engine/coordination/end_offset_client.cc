@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "engine/membership/broker_channel.h"
+#include "engine/quorum/membership/broker_channel.h"
 #include "link/call.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/coordination/gathered_calls.h"
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "link/peers.h"
 #include "machines/metadata/image.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/coordination/coordination_host.h"
-#include "engine/replica_manager/partition_owner.h"
+#include "engine/replication/replica_manager/partition_owner.h"
 #include "protocol/api/internal_topics.h"
 
 namespace highwater::engine {

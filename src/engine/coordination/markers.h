@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/coordination/txn_peers.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/log.h"
 #include "io/task.h"

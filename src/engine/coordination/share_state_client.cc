@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "engine/coordination/share_coordinator.h"
-#include "engine/membership/broker_channel.h"
+#include "engine/quorum/membership/broker_channel.h"
 
 namespace highwater::engine {
 

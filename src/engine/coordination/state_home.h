@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/coordination/state_partition.h"
-#include "engine/replica_manager/partition_owner.h"
+#include "engine/replication/replica_manager/partition_owner.h"
 #include "engine/routing/cores.h"
 #include "machines/metadata/image.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/partition/partition.h"
+#include "engine/replication/partition/partition.h"
 #include "foundation/base/planted.h"
 #include "protocol/records/batch_scan.h"
 #include "protocol/records/control_records.h"

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/result.h"
 #include "io/task.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "engine/partition/partition.h"
+#include "engine/replication/partition/partition.h"
 #include "foundation/base/planted.h"
 
 namespace highwater::engine {

@@ -15,9 +15,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/replica_manager/append_calls.h"
-#include "engine/replica_manager/deadlines.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/replica_manager/append_calls.h"
+#include "engine/replication/replica_manager/deadlines.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "io/reactor.h"
 #include "machines/coordination/machine.h"
 #include "protocol/records/batch_builder.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/coordination/state_loader.h"
-#include "engine/partition/partition.h"
+#include "engine/replication/partition/partition.h"
 #include "engine/test_node/test_rig.h"
 #include "io/sim/disk.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/coordination/markers.h"
-#include "engine/membership/producer_ids.h"
+#include "engine/quorum/membership/producer_ids.h"
 
 namespace highwater::engine {
 

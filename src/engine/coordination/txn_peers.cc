@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "engine/membership/broker_channel.h"
+#include "engine/quorum/membership/broker_channel.h"
 #include "link/call.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/coordination/txn_door.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "engine/metadata_log/metadata_batches.h"
-#include "engine/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/metadata_batches.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "protocol/records/batch_builder.h"
 #include "protocol/records/batch_scan.h"

@@ -7,8 +7,8 @@
 #include <map>
 
 #include "engine/quorum/quorum_metrics.h"
+#include "engine/quorum/raft/raft_service.h"
 #include "engine/quorum/test_lab.h"
-#include "engine/raft/raft_service.h"
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
 #include "io/sim/whole.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "foundation/base/random.h"
 #include "protocol/messages/describe_quorum_request.h"

@@ -3,17 +3,17 @@
 #include <optional>
 #include <utility>
 
-#include "engine/controller/active_controller.h"
-#include "engine/controller/event_queue.h"
-#include "engine/controller/voter_changes.h"
-#include "engine/liveness/liveness_monitor.h"
-#include "engine/membership/controller_registration.h"
-#include "engine/membership/controller_router.h"
+#include "engine/quorum/controller/active_controller.h"
+#include "engine/quorum/controller/event_queue.h"
+#include "engine/quorum/controller/voter_changes.h"
+#include "engine/quorum/liveness/liveness_monitor.h"
+#include "engine/quorum/membership/controller_registration.h"
+#include "engine/quorum/membership/controller_router.h"
 #include "engine/quorum/quorum_metrics.h"
-#include "engine/raft/disk_monitor.h"
-#include "engine/raft/raft_recovery.h"
-#include "engine/raft/raft_service.h"
-#include "engine/raft/replication_loop.h"
+#include "engine/quorum/raft/disk_monitor.h"
+#include "engine/quorum/raft/raft_recovery.h"
+#include "engine/quorum/raft/raft_service.h"
+#include "engine/quorum/raft/replication_loop.h"
 
 namespace highwater::engine {
 

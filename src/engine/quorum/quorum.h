@@ -1,6 +1,7 @@
-// This node's member of the metadata quorum. Creates, connects, starts and stops the classes of engine/metadata_log,
-// engine/raft, engine/controller and engine/membership. A broker is an observer; a node with the controller role may
-// vote and become the active controller. Used on core 0. Kafka: SharedServer, KafkaRaftManager.
+// This node's member of the metadata quorum. Creates, connects, starts and stops the classes of
+// engine/quorum/metadata_log, engine/quorum/raft, engine/quorum/controller and engine/quorum/membership. A broker is an
+// observer; a node with the controller role may vote and become the active controller. Used on core 0. Kafka:
+// SharedServer, KafkaRaftManager.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/liveness/liveness_options.h"
-#include "engine/raft/controller_link.h"
+#include "engine/quorum/liveness/liveness_options.h"
+#include "engine/quorum/raft/controller_link.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/log.h"
 #include "foundation/base/result.h"

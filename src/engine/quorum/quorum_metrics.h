@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/liveness/liveness_options.h"
-#include "engine/raft/controller_link.h"
+#include "engine/quorum/liveness/liveness_options.h"
+#include "engine/quorum/raft/controller_link.h"
 #include "foundation/metrics/histogram.h"
 
 namespace highwater::engine {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/snapshot_file.h"
-#include "engine/metadata_log/snapshot_files.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/snapshot_files.h"
 #include "engine/quorum/test_lab.h"
 #include "foundation/base/random.h"
 #include "machines/metadata/loader.h"

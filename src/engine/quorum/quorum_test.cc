@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "foundation/base/random.h"
 #include "machines/metadata/features.h"

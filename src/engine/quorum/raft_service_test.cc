@@ -1,10 +1,10 @@
-#include "engine/raft/raft_service.h"
+#include "engine/quorum/raft/raft_service.h"
 
 #include <doctest/doctest.h>
 
 #include <utility>
 
-#include "engine/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
 #include "engine/quorum/test_lab.h"
 #include "protocol/api/error_code.h"
 #include "protocol/messages/begin_quorum_epoch_request.h"

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/metadata_log/snapshot_file.h"
+#include "engine/quorum/metadata_log/snapshot_file.h"
+#include "engine/quorum/raft/raft_service.h"
 #include "engine/quorum/test_lab.h"
-#include "engine/raft/raft_service.h"
 #include "foundation/wire/reader.h"
 #include "foundation/wire/writer.h"
 #include "io/sim/whole.h"

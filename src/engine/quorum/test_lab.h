@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/membership/broker_lifecycle.h"
-#include "engine/membership/controller_channel.h"
-#include "engine/membership/producer_ids.h"
-#include "engine/metadata_log/format.h"
-#include "engine/metadata_log/meta_properties.h"
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/membership/broker_lifecycle.h"
+#include "engine/quorum/membership/controller_channel.h"
+#include "engine/quorum/membership/producer_ids.h"
+#include "engine/quorum/metadata_log/format.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "engine/quorum/quorum.h"
 #include "engine/routing/cores.h"
 #include "foundation/base/random.h"

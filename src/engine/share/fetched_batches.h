@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "engine/share/requests.h"
 
 namespace highwater::engine {

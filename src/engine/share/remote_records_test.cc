@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "engine/coordination/share_persister.h"
-#include "engine/remote_reads/test_tier.h"
+#include "engine/remote/reads/test_tier.h"
 #include "engine/share/share_leader.h"
 #include "engine/share/share_node.h"
 #include "engine/share/share_partitions.h"

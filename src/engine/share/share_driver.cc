@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/coordination/share_persister.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/replica_manager/deadlines.h"
+#include "engine/replication/replica_manager/deadlines.h"
 #include "engine/share/requests.h"
 #include "engine/share/share_metrics.h"
 #include "foundation/base/log.h"

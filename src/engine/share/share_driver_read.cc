@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replica_manager/partition_router.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/replication/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/share/fetched_batches.h"
 #include "engine/share/share_driver.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replica_manager/partition_owner.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_owner.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "engine/share/share_leader.h"
 #include "engine/share/share_node.h"
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "engine/replica_manager/deadlines.h"
+#include "engine/replication/replica_manager/deadlines.h"
 #include "engine/routing/cores.h"
 #include "engine/share/requests.h"
 #include "foundation/base/log.h"

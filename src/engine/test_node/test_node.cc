@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "engine/log_dirs/journal_replay.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/dirs/journal_replay.h"
+#include "engine/log/storage/file_names.h"
 #include "protocol/records/batch_scan.h"
 #include "protocol/records/record_reader.h"
 

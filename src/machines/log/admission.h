@@ -1,6 +1,6 @@
-// Decides what may enter one partition's log, and where. Pure: bytes are written by engine/storage, which calls apply()
-// for each batch once it is written; apply() is also what recovery and loading call, so that leader, follower and
-// restart cannot disagree.
+// Decides what may enter one partition's log, and where. Pure: bytes are written by engine/log/storage, which calls
+// apply() for each batch once it is written; apply() is also what recovery and loading call, so that leader, follower
+// and restart cannot disagree.
 //
 //   leader:    admit(facts, write) -> append at [base, last] | duplicate of [base, last] | reject
 //              stamp the bytes, write them, apply(facts.placed_at(base, epoch))

@@ -1,7 +1,7 @@
 // What lies between an image and the content of a snapshot that takes its place. Records lead from one image to the
 // next; where a node was too far behind, a snapshot comes in between, and what changed is found by looking at both.
 // Partitions that stay keep their numbers, so that no partition changes its core
-// (engine/replica_manager/partition_owner.h). Kafka: MetadataDelta.finishSnapshot.
+// (engine/replication/replica_manager/partition_owner.h). Kafka: MetadataDelta.finishSnapshot.
 #pragma once
 
 #include <cstdint>

@@ -7,11 +7,11 @@
 #include <set>
 #include <utility>
 
-#include "engine/integrity/accepted_loss.h"
-#include "engine/log_dirs/suspect_files.h"
-#include "engine/storage/checkpoint_text.h"
-#include "engine/storage/file_names.h"
-#include "engine/storage/segment_extents.h"
+#include "engine/log/dirs/suspect_files.h"
+#include "engine/log/integrity/accepted_loss.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
+#include "engine/log/storage/segment_extents.h"
 #include "node/config/load.h"
 #include "node/directory_locks.h"
 #include "node/format/accept_metadata_loss.h"

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/metadata_log/meta_properties.h"
-#include "engine/metadata_log/metadata_loss.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/metadata_loss.h"
 #include "node/directory_locks.h"
 
 namespace highwater::node {

@@ -8,8 +8,8 @@
 #include <map>
 #include <set>
 
-#include "engine/metadata_log/format.h"
-#include "engine/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/format.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
 #include "foundation/base/check.h"
 #include "foundation/base/uuid.h"
 #include "io/linux/linux_reactor.h"

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "engine/storage/file_names.h"
+#include "engine/log/storage/file_names.h"
 #include "foundation/base/log.h"
 #include "node/config/load.h"
 #include "node/directory_locks.h"

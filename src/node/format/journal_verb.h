@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/log_dirs/journal_replay.h"
+#include "engine/log/dirs/journal_replay.h"
 #include "foundation/base/result.h"
 #include "io/reactor.h"
 #include "io/task.h"

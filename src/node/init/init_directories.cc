@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "engine/journal/journal_format.h"
+#include "engine/log/journal/journal_format.h"
 
 namespace highwater::node {
 namespace {

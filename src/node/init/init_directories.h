@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
 #include "io/file.h"
 #include "io/task.h"
 

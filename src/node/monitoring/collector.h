@@ -1,7 +1,7 @@
 // Copies the state of a running node into a Snapshot, in slices of a few hundred items per loop iteration.
 #pragma once
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "node/components.h"
 #include "node/monitoring/core_caller.h"
 #include "node/monitoring/end_offset_reader.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <future>
 
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "link/call.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/journal/journal.h"
+#include "engine/log/journal/journal.h"
 #include "engine/quorum/quorum_metrics.h"
-#include "engine/remote_reads/read_counters.h"
-#include "engine/repair/options.h"
+#include "engine/remote/reads/read_counters.h"
+#include "engine/remote/tiering/partition_stats.h"
+#include "engine/replication/repair/options.h"
 #include "engine/share/share_metrics.h"
-#include "engine/tiering/partition_stats.h"
 #include "server/network/server_metrics.h"
 
 namespace highwater::node::monitoring {

@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
 #include "node/config/load.h"
 #include "node/format/format_verb.h"
 #include "node/process/dev_services.h"

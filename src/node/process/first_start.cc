@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "engine/metadata_log/format.h"
-#include "engine/metadata_log/meta_properties.h"
+#include "engine/quorum/metadata_log/format.h"
+#include "engine/quorum/metadata_log/meta_properties.h"
 #include "io/reactor.h"
 #include "node/format/format_verb.h"
 

@@ -8,7 +8,7 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/remote_storage/key_pairs.h"
+#include "engine/remote/storage/key_pairs.h"
 #include "foundation/base/properties.h"
 #include "foundation/base/try.h"
 #include "io/linux/identity/local_sources.h"

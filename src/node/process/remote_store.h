@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "engine/remote_storage/remote_storage.h"
+#include "engine/remote/storage/remote_storage.h"
 #include "foundation/base/result.h"
 #include "machines/configs/topic_settings.h"
 #include "node/process/run_node.h"

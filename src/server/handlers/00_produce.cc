@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "engine/coordination/txn_writes.h"
-#include "engine/replica_manager/append_calls.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/append_calls.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/internal_topics.h"
 #include "protocol/api/versions.h"

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/metadata_log/metadata_publisher.h"
-#include "engine/partition/integrity.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
+#include "engine/replication/partition/integrity.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
 #include "protocol/api/error_code.h"

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/versions.h"
 #include "protocol/messages/list_offsets_request.h"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/controller/topic_names.h"
 #include "protocol/api/error_code.h"

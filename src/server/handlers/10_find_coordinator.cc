@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/coordination/state_partition.h"
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/internal_topics.h"
 #include "protocol/api/versions.h"

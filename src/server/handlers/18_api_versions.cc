@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/configs/values.h"
 #include "machines/liveness/report.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/internal_topics.h"
 #include "protocol/messages/delete_records_request.h"

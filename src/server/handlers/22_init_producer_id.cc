@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "engine/coordination/txn_door.h"
-#include "engine/membership/producer_ids.h"
+#include "engine/quorum/membership/producer_ids.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/configs/values.h"
 #include "protocol/api/error_code.h"

@@ -1,6 +1,6 @@
 // OffsetForLeaderEpoch: where an epoch ended, so that a consumer or a replica finds out whether its log was cut
 // (KIP-320). v3 replica id · v4 flexible
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/api/replica_id.h"
 #include "protocol/messages/offset_for_leader_epoch_request.h"

@@ -1,8 +1,8 @@
 // AlterReplicaLogDirs (KIP-113): logs move to another directory of this node. v2 flexible
 #include <map>
 
-#include "engine/replica_manager/partition_router.h"
-#include "engine/storage/file_names.h"
+#include "engine/log/storage/file_names.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/messages/alter_replica_log_dirs_request.h"
 #include "protocol/messages/alter_replica_log_dirs_response.h"

@@ -2,7 +2,7 @@
 // v3 top-level error · v4 total and usable bytes (KIP-827) · v5 cordoned directories (KIP-1066)
 #include <absl/container/flat_hash_set.h>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/api/error_code.h"
 #include "protocol/messages/describe_log_dirs_request.h"
 #include "protocol/messages/describe_log_dirs_response.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/raft/raft_service.h"
+#include "engine/quorum/raft/raft_service.h"
 #include "io/reactor.h"
 #include "machines/configs/broker_settings.h"
 #include "machines/metadata/features.h"

@@ -2,7 +2,7 @@
 #include <map>
 #include <utility>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "machines/controller/refusals.h"
 #include "machines/controller/topic_names.h"
 #include "protocol/api/error_code.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "engine/share/share_leader.h"
 #include "engine/share/share_node.h"
 #include "engine/share/share_partitions.h"

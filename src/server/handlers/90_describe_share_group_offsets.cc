@@ -6,7 +6,7 @@
 
 #include "engine/coordination/end_offset_client.h"
 #include "engine/coordination/share_persister.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "protocol/messages/describe_share_group_offsets_request.h"
 #include "protocol/messages/describe_share_group_offsets_response.h"
 #include "server/handlers/group_call.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/membership/controller_channel.h"
+#include "engine/quorum/membership/controller_channel.h"
 #include "io/on_worker.h"
 #include "server/handlers/config_changes.h"
 #include "server/handlers/controller_call.h"

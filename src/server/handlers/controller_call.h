@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/membership/controller_channel.h"
+#include "engine/quorum/membership/controller_channel.h"
 #include "machines/controller/refusals.h"
 #include "protocol/api/error_code.h"
 #include "server/network/request_context.h"

@@ -21,7 +21,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "foundation/base/ids.h"
 #include "foundation/base/random.h"
 #include "foundation/base/time.h"

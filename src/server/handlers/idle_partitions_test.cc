@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica_manager/idle_reads.h"
+#include "engine/replication/replica_manager/idle_reads.h"
 #include "engine/test_node/test_rig.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"

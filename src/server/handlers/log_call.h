@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "engine/controller/broker_connections.h"
-#include "engine/raft/raft_service.h"
+#include "engine/quorum/controller/broker_connections.h"
+#include "engine/quorum/raft/raft_service.h"
 #include "server/network/request_context.h"
 
 namespace highwater::server {

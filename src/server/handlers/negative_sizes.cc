@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "engine/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::server {
 namespace {

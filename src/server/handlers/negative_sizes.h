@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "io/future.h"
 #include "server/network/request_context.h"
 

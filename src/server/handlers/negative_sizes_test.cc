@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log_cleaner/cleaner_slots.h"
-#include "engine/log_dirs/log_dirs.h"
-#include "engine/replica_manager/partition_router.h"
-#include "engine/replica_manager/replica_manager.h"
+#include "engine/log/cleaner/cleaner_slots.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/replication/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/replica_manager.h"
 #include "engine/routing/cores.h"
 #include "io/sim/machine.h"
 #include "io/sim/process.h"

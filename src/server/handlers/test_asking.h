@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "io/sim/machine.h"
 #include "io/sim/process.h"
 #include "io/sim/reactor.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "engine/membership/controller_channel.h"
-#include "engine/replica_manager/partition_router.h"
+#include "engine/quorum/membership/controller_channel.h"
+#include "engine/replication/replica_manager/partition_router.h"
 #include "io/reactor.h"
 #include "machines/controller/limits.h"
 #include "protocol/api/error_code.h"

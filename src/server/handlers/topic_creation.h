@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/membership/controller_channel.h"
+#include "engine/quorum/membership/controller_channel.h"
 #include "foundation/base/log.h"
 #include "io/task.h"
 #include "machines/configs/broker_settings.h"

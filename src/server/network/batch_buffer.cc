@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "engine/storage/large_block.h"
+#include "engine/log/storage/large_block.h"
 #include "foundation/base/check.h"
 #include "foundation/wire/form.h"
 #include "foundation/wire/reader.h"

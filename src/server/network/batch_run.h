@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "engine/partition/outcomes.h"
+#include "engine/replication/partition/outcomes.h"
 #include "server/network/batch_buffer.h"
 
 namespace highwater::server {

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "server/network/foreign_beginning.h"
 #include "server/network/limits.h"
 #include "server/network/login.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <string>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "foundation/base/check.h"
 #include "foundation/base/random.h"
 #include "io/sim/fabric.h"

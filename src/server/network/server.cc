@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "io/address_text.h"
 #include "server/network/limits.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/metadata_log/metadata_publisher.h"
+#include "engine/quorum/metadata_log/metadata_publisher.h"
 #include "io/sim/fabric.h"
 #include "io/sim/machine.h"
 #include "io/sim/process.h"

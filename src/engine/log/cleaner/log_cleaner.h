@@ -1,0 +1,72 @@
+// Compacts the logs of one core whose cleanup.policy includes `compact`. The dirtiest eligible log goes first
+// (machines/log/compaction_choice.h), as soon as a slot is free (cleaner_slots.h). When no log is eligible, the cleaner
+// sleeps for log.cleaner.backoff.ms. Each replica compacts independently. Kafka: LogCleaner, LogCleanerManager.
+//
+// A pass aborts when another task waits for exclusive access to the log. A corrupt log is reported once and skipped
+// until it is repaired or reopened.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "engine/log/cleaner/cleaner_slots.h"
+#include "engine/log/cleaner/compaction_settings.h"
+#include "engine/log/dirs/log_dirs_proxy.h"
+#include "engine/log/storage/compaction_pass.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "foundation/base/log.h"
+#include "io/reactor.h"
+#include "io/task.h"
+
+namespace highwater::engine {
+
+class LogCleaner final : private CompactionGuide {
+ public:
+  LogCleaner(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
+             CleanerSlotsProxy slots);
+
+  // Takes effect immediately, even during a backoff or a pass.
+  void configure(const CompactionSettings& settings);
+
+  // While this is true, the log's segment files may be replaced.
+  bool is_compacting(const TopicPartition& id) const { return current_ == id; }
+  // Ready when the running pass ends, or immediately if there is none.
+  io::Future<io::Done> pass_ended() { return pass_.ended(reactor_); }
+  std::uint64_t compactions() const { return compactions_; }
+
+ private:
+  struct Choice {
+    TopicPartition id;
+    log::DirtyPart dirty;
+  };
+
+  io::Task<void> run(std::uint64_t generation);
+  io::Task<std::optional<Choice>> choose();
+  // Returns the range that a pass would compact now, or nothing if the log is busy or not eligible.
+  io::Task<std::optional<log::DirtyPart>> evaluate(TopicPartition id);
+  io::Task<std::optional<log::DirtyPart>> find_due(Partition& partition);
+  io::Task<void> compact_with_slot(Choice choice);
+  io::Task<void> compact(Choice choice);
+  io::Task<void> record_result(Partition& partition, Offset begin, CompactionPass::Report report, Duration took);
+  io::Task<bool> after(std::uint64_t bytes) override;
+  bool may_continue() const;
+
+  io::Reactor& reactor_;
+  Logger logger_;
+  HostedPartitions& partitions_;
+  LogDirsProxy& log_dirs_;
+  CleanerSlotsProxy slots_;
+  CompactionSettings settings_;
+  std::optional<TopicPartition> current_;  // the log of the running pass
+  io::WaitGroup pass_;
+  std::uint64_t compactions_ = 0;  // completed passes
+  Instant next_bytes_;             // when the I/O throttle allows more bytes
+  Instant resumed_at_;             // when the pass started or last resumed
+  std::uint64_t generation_ = 0;   // of the active run(); older ones exit when they wake up
+  bool pausing_ = false;
+  std::set<TopicPartition> skipped_;  // logs whose last pass was aborted; cleared at the next backoff
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,48 @@
+// Deletes the old segments of one core's logs by age, size or log start offset (machines/log/retention.h), every
+// log.retention.check.interval.ms. Kafka: LogManager.cleanupLogs, UnifiedLog.deleteOldSegments.
+//
+// A new log start offset is first made durable, then shown to readers, and only then are files deleted (rule W7), so
+// deleted records never reappear after a crash.
+#pragma once
+
+#include <vector>
+
+#include "engine/log/cleaner/log_cleaner.h"
+#include "engine/log/dirs/log_dirs_proxy.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "foundation/base/log.h"
+#include "io/reactor.h"
+
+namespace highwater::engine {
+
+class LogRetention {
+ public:
+  struct Options {
+    Duration initial_delay;
+    Duration check_interval;
+  };
+  LogRetention(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
+               const LogCleaner& cleaner, Options options);
+
+ private:
+  struct Due {
+    TopicPartition id;
+    std::vector<LogStore::Leaving> segments;
+  };
+
+  io::Task<void> run();
+  io::Task<void> check_all();
+  io::Task<void> delete_segments(std::vector<Due> due);
+  io::Task<void> roll_active_segments(std::vector<Due>& due);
+  io::Task<Result<void>> checkpoint_starts(const std::vector<Due>& due);
+
+  io::Reactor& reactor_;
+  Logger logger_;
+  HostedPartitions& partitions_;
+  LogDirsProxy& log_dirs_;
+  const LogCleaner& cleaner_;
+  Options options_;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,360 @@
+#include "engine/log/dirs/journal_replay.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "engine/log/dirs/replica_list.h"
+#include "engine/log/dirs/segment_replay.h"
+#include "engine/log/dirs/suspect_files.h"
+#include "engine/log/journal/journal_scan.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+
+namespace {
+
+static_assert(journal_guard_name == clean_shutdown_name);
+
+constexpr std::size_t logs_at_once = 128;  // so that their syncs are combined
+constexpr std::size_t partition_metadata_bytes_max = 4096;
+constexpr std::size_t read_bytes_max = std::size_t{8} << 20;
+constexpr std::uint64_t file_bytes_max = std::uint64_t{2} << 30;  // half of the largest highwater.journal.bytes
+
+using Listing = std::vector<io::DirectoryEntry>;
+
+std::unexpected<Failure> failed(const std::string& path, IoError error) {
+  return failure(fmt::format("{}: {}", path, io::io_error_text(error)));
+}
+
+bool has_name(const Listing& listing, std::string_view name) {
+  return std::ranges::find(listing, name, &io::DirectoryEntry::name) != listing.end();
+}
+
+// Pages that the disk cannot read are left as zeros, and so count as damaged.
+io::Task<io::IoStatus> read_into(io::File& file, std::size_t position, MutableBytes to, std::size_t step) {
+  for (std::size_t at = 0; at < to.size(); at += step) {
+    const MutableBytes part = to.subspan(at, std::min(step, to.size() - at));
+    const auto bytes = co_await file.read(position + at, part.size());
+    if (bytes.has_value()) {
+      std::fill(std::ranges::copy(bytes->view(), part.begin()).out, part.end(), 0);
+    } else if (bytes.error() != IoError::media) {
+      co_return std::unexpected(bytes.error());
+    } else if (step == journal_page_bytes) {
+      std::ranges::fill(part, 0);
+    } else {
+      const auto pages = co_await read_into(file, position + at, part, journal_page_bytes);
+      if (!pages.has_value()) co_return pages;
+    }
+  }
+  co_return io::IoStatus{};
+}
+
+io::Task<io::IoResult<Slice>> read_journal_file(io::FileSystem& files, std::string path) {
+  const auto file = co_await files.open(std::move(path), io::OpenMode::read);
+  if (!file.has_value() && file.error() == IoError::not_found) co_return Slice();
+  if (!file.has_value()) co_return std::unexpected(file.error());
+  const auto size = co_await (*file)->size();
+  if (!size.has_value()) co_return std::unexpected(size.error());
+  const std::size_t length = std::min(*size, file_bytes_max);
+  auto whole = co_await (*file)->read(0, length);
+  if (whole.has_value() || whole.error() != IoError::media) co_return whole;
+  Slice content = Slice::allocate(length);
+  const auto read = co_await read_into(**file, 0, content.writable(), read_bytes_max);
+  if (!read.has_value()) co_return std::unexpected(read.error());
+  co_return content;
+}
+
+enum class Guard : std::uint8_t { absent, present };
+
+class Replay {
+ public:
+  Replay(io::Reactor& reactor, std::string root, std::vector<std::string> all_roots)
+      : reactor_(reactor), files_(reactor.files()), root_(std::move(root)), unsearched_roots_(std::move(all_roots)) {
+    std::erase(unsearched_roots_, root_);
+  }
+
+  io::Task<Result<ReplayReport>> run(Listing listing, Guard guard);
+
+ private:
+  struct Folder {
+    std::string path;
+    PartitionDirectoryName name;
+    std::optional<Uuid> topic_id;
+    bool is_elsewhere = false;          // in another log directory
+    bool may_be_later_replica = false;  // a folder of that name was deleted here
+    std::optional<Offset> recovery_point;
+    std::optional<std::string> hole;
+    std::optional<std::string> doubt;  // makes the log suspect
+  };
+
+  io::Task<Result<void>> find_folders(std::string root);
+  io::Task<Result<void>> load_folders(std::optional<std::string> unknown_loss);
+  io::Task<void> find_moved_folders(const JournalScan& scan);
+  io::Task<Result<void>> replay_core(std::size_t core);
+  io::Task<void> replay_logs(JournalScan& scan, std::size_t workers);
+  io::Task<Result<void>> raise_recovery_points();
+  io::Task<Result<void>> record_losses();
+
+  io::Reactor& reactor_;
+  io::FileSystem& files_;
+  std::string root_;
+  std::vector<std::string> unsearched_roots_;
+  bool has_folders_ = false;  // they are read when the first entry or loss is found
+  std::deque<Folder> folders_;
+  std::set<std::string> deleted_;  // the former names of the folders that wait for their removal
+  std::size_t conflicts_ = 0;
+  std::map<TopicPartition, Folder*> by_id_;
+  Result<void> status_;  // the first failure of replay_logs()
+  ReplayReport report_{.had_journal = true, .losses = {}};
+};
+
+// A topic id counts as LogDirs and LogOpener would take it.
+io::Task<Result<void>> Replay::find_folders(std::string root) {
+  const auto listing = co_await files_.list(root);
+  if (!listing.has_value()) co_return failed(root, listing.error());
+  const auto text = co_await files_.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
+  const ReplicaList list = text.has_value() ? parse_replica_list(as_text(text->view())) : ReplicaList{};
+  for (const io::DirectoryEntry& entry : *listing) {
+    if (root == root_ && is_deleted_directory(entry.name)) deleted_.emplace(*set_aside_name(entry.name));
+    const auto name = parse_partition_directory(entry.name);
+    if (!entry.is_directory || !name.has_value() || name->topic == "__cluster_metadata") continue;
+    Folder& folder = folders_.emplace_back();
+    folder.path = join_path(root, entry.name);
+    folder.name = *name;
+    folder.is_elsewhere = root != root_;
+    folder.may_be_later_replica = folder.is_elsewhere && deleted_.contains(entry.name);
+    folder.topic_id = list.find(name->topic, name->index);
+    const std::string path = join_path(folder.path, partition_metadata_name);
+    const auto metadata = co_await files_.read_file(path, partition_metadata_bytes_max);
+    if (!metadata.has_value()) {
+      // A folder that was being created has no entries, whatever the list says of its name.
+      const auto files = co_await files_.list(folder.path);
+      const auto is_segment = [](const io::DirectoryEntry& file) { return file.name.ends_with(suffix::log); };
+      if (files.has_value() && std::ranges::none_of(*files, is_segment)) folders_.pop_back();
+      if (metadata.error() == IoError::not_found || metadata.error() == IoError::other) continue;
+      co_return failed(path, metadata.error());
+    }
+    const Result<Uuid> id = parse_partition_metadata(as_text(metadata->view()));
+    if (id.has_value() && !(folder.topic_id.has_value() && is_same_topic(*id, *folder.topic_id))) folder.topic_id = *id;
+  }
+  for (Folder& folder : folders_)
+    if (folder.topic_id.has_value()) by_id_.try_emplace({*folder.topic_id, folder.name.index}, &folder);
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Replay::load_folders(std::optional<std::string> unknown_loss) {
+  Result<void> found;
+  if (!std::exchange(has_folders_, true)) found = co_await find_folders(root_);
+  if (!unknown_loss.has_value()) co_return found;
+  for (Folder& folder : folders_)
+    if (!folder.is_elsewhere) folder.doubt = "the journal has lost entries: " + *unknown_loss;
+  co_return found;
+}
+
+io::Task<void> Replay::find_moved_folders(const JournalScan& scan) {
+  if (std::ranges::all_of(scan.logs, [this](const auto& log) { return by_id_.contains(log.first); })) co_return;
+  const std::vector<std::string> roots = std::exchange(unsearched_roots_, {});
+  // A directory that cannot be read is reported when it is opened itself.
+  for (const std::string& root : roots) (void)co_await find_folders(root);
+}
+
+io::Task<Result<void>> Replay::replay_core(std::size_t core) {
+  std::array<JournalFile, 2> pair;
+  for (std::size_t number = 0; number < pair.size(); ++number) {
+    JournalFile& file = pair[number];
+    file.path = join_path(join_path(root_, journal_directory_name), journal_file_name(core, number));
+    auto content = co_await read_journal_file(files_, file.path);
+    if (!content.has_value()) co_return failed(file.path, content.error());
+    file.content = std::move(*content);
+  }
+  auto scan = scan_journal(pair);
+  if (!scan.has_value()) co_return std::unexpected(scan.error());
+  if (scan->logs.empty() && !scan->unknown_loss.has_value()) co_return Result<void>{};
+  status_ = co_await load_folders(scan->unknown_loss);
+  if (!status_.has_value()) co_return status_;
+  co_await find_moved_folders(*scan);
+  const std::size_t conflicts = conflicts_;
+  for (const std::size_t count : {logs_at_once, std::size_t{1}}) {
+    io::TaskGroup workers(reactor_.ready());
+    for (std::size_t i = 0; i < count; ++i) workers.spawn(replay_logs(*scan, count));
+    co_await workers.drained();
+  }
+  // Entries that were not replayed may be the only copy. Without space for them, the start still goes on.
+  for (std::size_t number = 0; number < pair.size() && conflicts_ != conflicts; ++number) {
+    std::string path = join_path(root_, journal_file_name(core, number) + ".damaged");
+    (void)co_await files_.replace_file(std::move(path), pair[number].content);
+  }
+  co_return status_;
+}
+
+io::Task<void> Replay::replay_logs(JournalScan& scan, std::size_t workers) {
+  while (!scan.logs.empty() && status_.has_value()) {
+    auto log = scan.logs.extract(scan.logs.begin());
+    const auto found = by_id_.find(log.key());
+    if (found == by_id_.end()) {
+      // A missing folder is found later, from the list of replicas.
+      for (Folder& folder : folders_)
+        if (!folder.topic_id.has_value() && folder.name.index == log.key().index)
+          folder.doubt = "the journal has entries that may be its own, but its topic id is unknown";
+      continue;
+    }
+    Folder& folder = *found->second;
+    if (folder.may_be_later_replica) {
+      folder.doubt = fmt::format("the journal in {} has entries that may be its own", root_);
+      ++conflicts_;
+      continue;
+    }
+    auto replayed = co_await replay_segment(files_, folder.path, log.mapped());
+    if (!replayed.has_value()) {
+      // File descriptors may be short, so a failure is final only for a single worker.
+      if (workers > 1) {
+        scan.logs.insert(std::move(log));
+      } else {
+        status_ = std::unexpected(std::move(replayed.error()));
+      }
+      break;
+    }
+    ++report_.logs;
+    report_.bytes += replayed->bytes;
+    if (!folder.is_elsewhere) folder.recovery_point = std::max(folder.recovery_point, replayed->recovery_point);
+    if (replayed->hole.has_value()) (folder.is_elsewhere ? folder.doubt : folder.hole) = std::move(replayed->hole);
+    if (replayed->conflict.has_value()) {
+      folder.doubt = std::move(replayed->conflict);
+      ++conflicts_;
+    }
+  }
+}
+
+// Recovery then refuses a log with a hole, instead of taking it for a torn end. Without one this only saves work, so a
+// full disk does not stop the start.
+io::Task<Result<void>> Replay::raise_recovery_points() {
+  const std::string path = join_path(root_, recovery_point_checkpoint_name);
+  const auto text = co_await files_.read_file(path, checkpoint_bytes_max);
+  if (!text.has_value() && text.error() != IoError::not_found) co_return failed(path, text.error());
+  OffsetsByName offsets;
+  if (text.has_value()) offsets = parse_offset_checkpoint(as_text(text->view())).value_or(OffsetsByName{});
+  bool has_hole = false;
+  for (const Folder& folder : folders_) {
+    if (!folder.recovery_point.has_value()) continue;
+    Offset& offset = offsets[{folder.name.topic, folder.name.index}];
+    offset = std::max(offset, *folder.recovery_point);
+    has_hole = has_hole || folder.hole.has_value();
+  }
+  Slice content = Slice::copy_of(as_bytes(offset_checkpoint_text(offsets)));
+  const auto written = co_await files_.replace_file(path, std::move(content));
+  if (!written.has_value() && (has_hole || written.error() != IoError::no_space))
+    co_return failed(path, written.error());
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Replay::record_losses() {
+  std::vector<io::NewFile> markers;
+  for (const Folder& folder : folders_) {
+    if (folder.doubt.has_value()) markers.push_back(suspect_marker(folder.path, *folder.doubt));
+    const auto& reason = folder.hole.has_value() ? folder.hole : folder.doubt;
+    if (reason.has_value()) report_.losses.push_back({folder.path, *reason});
+  }
+  if (markers.empty()) co_return Result<void>{};
+  const auto written = co_await files_.replace_files(std::move(markers));
+  if (!written.has_value()) co_return failed(root_, written.error());
+  co_return Result<void>{};
+}
+
+io::Task<Result<ReplayReport>> Replay::run(Listing listing, Guard guard) {
+  if (has_name(listing, journal_replayed_name)) co_return report_;
+  std::set<std::size_t> cores;
+  for (const io::DirectoryEntry& entry : listing)
+    if (const auto core = parse_journal_file_name(entry.name)) cores.insert(*core);
+  Result<void> done;
+  // The guard is created after the first files, and removed before them.
+  if (cores.empty() && guard == Guard::present)
+    done = co_await load_folders(join_path(root_, journal_directory_name) + " is missing or empty");
+  for (const std::size_t core : cores)
+    if (done.has_value()) done = co_await replay_core(core);
+  if (done.has_value() && has_folders_) done = co_await record_losses();
+  if (done.has_value() && has_folders_) done = co_await raise_recovery_points();
+  if (!done.has_value()) co_return std::unexpected(done.error());
+  co_return report_;
+}
+
+// A journal that lacks some of its files would look damaged, so it is marked as replayed first. A rename does that also
+// on a full disk.
+io::Task<io::IoStatus> remove_journal_directory(io::FileSystem& files, std::string directory, Listing listing) {
+  io::IoStatus done;
+  if (!listing.empty() && !has_name(listing, journal_replayed_name)) {
+    std::string first = join_path(directory, listing.front().name);
+    listing.erase(listing.begin());
+    done = co_await files.rename(std::move(first), join_path(directory, journal_replayed_name));
+  }
+  if (done.has_value()) done = co_await files.sync_directory(directory);
+  for (const io::DirectoryEntry& entry : listing) {
+    if (!done.has_value() || entry.name == journal_replayed_name) continue;
+    done = co_await files.remove_tree(join_path(directory, entry.name));
+  }
+  if (done.has_value()) done = co_await files.sync_directory(directory);
+  if (done.has_value()) done = co_await files.remove_tree(directory);
+  co_return done;
+}
+
+}  // namespace
+
+io::Task<Result<ReplayReport>> replay_journal(io::Reactor& reactor, Logger logger, std::string root, OnLoss on_loss,
+                                              std::vector<std::string> all_roots) {
+  const Instant started = reactor.now();
+  const std::string directory = join_path(root, journal_directory_name);
+  const auto listing = co_await reactor.files().list(directory);
+  if (!listing.has_value() && listing.error() != IoError::not_found) co_return failed(directory, listing.error());
+  Result<ReplayReport> report;
+  const auto guard = co_await reactor.files().list(join_path(root, journal_guard_name));
+  if (listing.has_value() || guard.has_value()) {
+    Replay replay(reactor, root, std::move(all_roots));
+    Listing names = listing.value_or(Listing{});
+    const Guard guarded = guard.has_value() ? Guard::present : Guard::absent;
+    report = co_await replay.run(std::move(names), guarded);
+    if (!report.has_value())
+      co_return failure(
+          fmt::format("{}. Do not remove {}, which holds acknowledged records", report.error().text, directory));
+    logger.info("Replayed the journal in {}: {} bytes for {} logs in {} ms", root, report->bytes, report->logs,
+                (reactor.now() - started).ms());
+  }
+  for (const JournalLoss& loss : report->losses) logger.error("{} may lack records: {}", loss.folder, loss.reason);
+  if (on_loss == OnLoss::keep_journal && !report->losses.empty()) co_return report;
+  const auto removed = co_await remove_journal(reactor.files(), root);
+  if (!removed.has_value()) co_return std::unexpected(removed.error());
+  co_return report;
+}
+
+io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root) {
+  const std::string directory = join_path(root, journal_directory_name);
+  const std::string guard = join_path(root, journal_guard_name);
+  const auto listing = co_await files.list(directory);
+  if (!listing.has_value() && listing.error() != IoError::not_found) co_return failed(directory, listing.error());
+  // Beside a journal, a real marker goes too: the logs must be recovered after a replay.
+  const auto guard_listing = co_await files.list(guard);
+  if (!listing.has_value() && !guard_listing.has_value()) co_return Result<void>{};
+  auto done = co_await files.remove(guard);
+  if (!done.has_value() && done.error() != IoError::not_found) co_return failed(guard, done.error());
+  done = co_await files.sync_directory(root);
+  if (done.has_value() && listing.has_value()) {
+    done = co_await remove_journal_directory(files, directory, *listing);
+    if (done.has_value()) done = co_await files.sync_directory(root);
+  }
+  if (!done.has_value())
+    co_return failure(
+        fmt::format("{} cannot be removed: {}; it must be a directory that the broker owns, and no mount point",
+                    directory, io::io_error_text(done.error())));
+  co_return Result<void>{};
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,600 @@
+#include "engine/log/dirs/log_dirs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/log/dirs/disk_check_file.h"
+#include "engine/log/dirs/journal_replay.h"
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
+#include "foundation/base/check.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+
+namespace {
+
+constexpr std::size_t small_file_bytes_max = 4096;
+
+Failure broken(const std::string& path, IoError error) {
+  return {fmt::format("{}: {}", path, io::io_error_text(error))};
+}
+
+std::optional<Offset> find_offset(const OffsetsByName& offsets, const FoundLog& log) {
+  const auto found = offsets.find({log.topic, log.index});
+  return found == offsets.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string unknown_topic_text(const std::string& path, std::string_view problem) {
+  return fmt::format(
+      "{}: {}; only this file says whose the log is, and nothing was changed. Write two lines there, `version: 0` "
+      "and `topic_id: <id>` with the id that kafka-topics --describe shows, and start again",
+      path, problem);
+}
+
+}  // namespace
+
+LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      all_(std::move(all)),
+      checkpoints_(all_.size()),
+      offline_(all_.size()),
+      created_(all_.size()),
+      tasks_(reactor.ready()) {}
+
+io::Task<Result<void>> LogDirs::read_checkpoints(std::size_t number) {
+  const std::string& root = all_[number].path;
+  Checkpoints& checkpoints = checkpoints_[number];
+  auto read = co_await read_offsets(join_path(root, recovery_point_checkpoint_name), checkpoints.recovery_points);
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, high_watermark_checkpoint_name), checkpoints.high_watermarks);
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, log_start_checkpoint_name), checkpoints.log_starts);
+  if (read.has_value()) read = co_await read_offsets(join_path(root, compacted_checkpoint_name), checkpoints.compacted);
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, protected_starts_name), checkpoints.protected_starts);
+  if (checkpoints.protected_starts.on_disk != OnDisk::current && !checkpoints.log_starts.offsets.empty()) {
+    checkpoints.protected_starts.offsets = checkpoints.log_starts.offsets;
+    checkpoints.protected_starts.on_disk = OnDisk::unknown;
+  }
+  if (read.has_value())
+    read = co_await read_offsets(join_path(root, protected_compacted_name), checkpoints.protected_compacted);
+  // An offset that is too high would let the cleaner remove tombstones without the records that they delete.
+  if (checkpoints.protected_compacted.on_disk == OnDisk::current) {
+    const OffsetsByName& confirmed = checkpoints.protected_compacted.offsets;
+    for (auto& [name, offset] : checkpoints.compacted.offsets) {
+      const auto found = confirmed.find(name);
+      const Offset limit = found == confirmed.end() ? 0 : found->second;
+      if (offset > limit) checkpoints.compacted.on_disk = OnDisk::unknown;
+      offset = std::min(offset, limit);
+    }
+  }
+  co_return read;
+}
+
+io::Task<Result<void>> LogDirs::read_offsets(std::string path, Checkpoint& checkpoint) {
+  auto text = co_await reactor_.files().read_file(path, checkpoint_bytes_max);
+  if (!text.has_value() && text.error() == IoError::not_found) {
+    checkpoint.on_disk = OnDisk::absent;
+    co_return Result<void>{};
+  }
+  if (!text.has_value()) co_return std::unexpected(broken(path, text.error()));
+  const std::string_view content = as_text(text->view());
+  auto parsed = checkpoint.is_protected ? parse_protected_checkpoint(content) : parse_offset_checkpoint(content);
+  // As Kafka: a checkpoint that cannot be read counts as absent, and its logs are recovered from their beginning.
+  if (!parsed.has_value()) {
+    logger_.warn("The checkpoint {} cannot be used: {}", path, parsed.error().text);
+    co_return Result<void>{};
+  }
+  checkpoint.offsets = std::move(*parsed);
+  checkpoint.on_disk = OnDisk::current;
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegistration> previous) {
+  lost_logs_ = {std::move(previous), {}};
+  for (const Directory& directory : all_) lost_logs_.directories.push_back({directory.path, directory.id});
+  present_.assign(all_.size(), {});
+  std::vector<FoundLog> found;
+  std::optional<BrokerEpoch> epoch;
+  bool agreed = true;
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (offline_[i]) {
+      agreed = false;
+      continue;
+    }
+    auto one = co_await open_one(i, found);
+    if (!one.has_value()) co_return std::unexpected(one.error());
+    if (!one->has_value() || (i > 0 && *one != epoch)) agreed = false;
+    epoch = *one;
+  }
+  if (agreed) previous_epoch_ = epoch;
+  co_return found;
+}
+
+// Returns the marker's broker epoch. The marker is removed before serving starts, so that a later crash is detected.
+// That of an older copy stays until its logs are marked as suspect.
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::read_marker(std::size_t number, Shutdown& shutdown) {
+  const std::string path = join_path(all_[number].path, clean_shutdown_name);
+  auto text = co_await reactor_.files().read_file(path, small_file_bytes_max);
+  if (!text.has_value() && text.error() == IoError::not_found) co_return std::optional<BrokerEpoch>{};
+  if (!text.has_value()) co_return std::unexpected(broken(path, text.error()));
+  const std::optional<BrokerEpoch> epoch = parse_clean_shutdown(as_text(text->view()));
+  if (epoch.has_value()) lost_logs_.note_marker(number, *epoch);
+  const DirectoryEvidence& evidence = lost_logs_.directories[number];
+  if (!evidence.has_outdated_marker) shutdown = Shutdown::clean;
+  if (evidence.is_older_copy) co_return epoch;
+  auto removed = co_await reactor_.files().remove(path);
+  if (!removed.has_value()) co_return std::unexpected(broken(path, removed.error()));
+  co_return epoch;
+}
+
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t number, std::vector<FoundLog>& found) {
+  io::FileSystem& files = reactor_.files();
+  const std::string& root = all_[number].path;
+  DirectoryEvidence& evidence = lost_logs_.directories[number];
+  const auto list = co_await files.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
+  if (list.has_value()) evidence.replicas = parse_replica_list(as_text(list->view()));
+  Shutdown shutdown = Shutdown::unclean;
+  const auto epoch = co_await read_marker(number, shutdown);
+  if (!epoch.has_value()) co_return epoch;
+  // Apache Kafka or an older version has run since we wrote the list, and may have deleted records or recreated topics.
+  // The outdated starts must be gone before end_start() gives the list a new epoch.
+  const std::optional<BrokerEpoch> listed_in = evidence.replicas.broker_epoch;
+  if (listed_in.has_value() && lost_logs_.previous.has_value() && *listed_in < lost_logs_.previous->epoch) {
+    const std::string starts = join_path(root, protected_starts_name);
+    const auto removed = co_await files.remove(starts);
+    if (!removed.has_value() && removed.error() != IoError::not_found)
+      co_return std::unexpected(broken(starts, removed.error()));
+  }
+  // Persists these removals, and folders that a killed process created but never synced. A power failure could
+  // otherwise lose them along with acknowledged records.
+  auto named = co_await files.sync_directory(root);
+  if (!named.has_value()) co_return std::unexpected(broken(root, named.error()));
+  auto read = co_await read_checkpoints(number);
+  if (!read.has_value()) co_return std::unexpected(read.error());
+
+  auto entries = co_await files.list(root);
+  if (!entries.has_value()) co_return std::unexpected(broken(root, entries.error()));
+  const std::size_t found_before = found.size();
+  for (const io::DirectoryEntry& entry : *entries) {
+    const std::string path = join_path(root, entry.name);
+    if (!entry.is_directory) {
+      if (entry.name.starts_with(disk_check_prefix)) (void)co_await files.remove(path);  // left by a crash
+      continue;
+    }
+    if (is_deleted_directory(entry.name)) {
+      auto removed = co_await files.remove_tree(path);
+      if (!removed.has_value()) logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+      continue;
+    }
+    const bool is_copy = is_future_directory(entry.name);
+    const auto name = parse_partition_directory(is_copy ? *set_aside_name(entry.name) : entry.name);
+    if (!name.has_value() || name->topic == "__cluster_metadata") continue;
+    FoundLog log;
+    log.path = path;
+    log.topic = name->topic;
+    log.index = name->index;
+    log.directory = number;
+    log.is_copy = is_copy;
+    if (!is_copy) log.shutdown = shutdown;
+    if (!is_copy) log.listed_id = evidence.replicas.find(log.topic, log.index);
+    log.is_unlisted_after_crash =
+        !is_copy && list.has_value() && !log.listed_id.has_value() && shutdown == Shutdown::unclean;
+    if (evidence.is_older_copy) log.loss = older_copy_text(evidence);
+    add_checkpointed(log);
+    auto identified = co_await read_topic_id(log);
+    if (!identified.has_value()) co_return std::unexpected(identified.error());
+    const auto topic_id = log.topic_id.has_value() ? log.topic_id : log.listed_id;
+    if (!is_copy && topic_id.has_value()) present_[number].topic_ids[{log.topic, log.index}] = *topic_id;
+    found.push_back(std::move(log));
+  }
+  note_missing(number, *entries, std::span(found).subspan(found_before));
+  evidence.is_blank = !list.has_value() && list.error() == IoError::not_found && found.size() == found_before &&
+                      checkpoints_[number].high_watermarks.on_disk == OnDisk::absent;
+  co_return epoch;
+}
+
+void LogDirs::add_checkpointed(FoundLog& log) const {
+  const Checkpoints& checkpoints = checkpoints_[log.directory];
+  log.high_watermark = find_offset(checkpoints.high_watermarks.offsets, log);
+  log.log_start = find_offset(checkpoints.log_starts.offsets, log).value_or(0);
+  if (checkpoints.protected_starts.on_disk == OnDisk::current)
+    log.protected_start = find_offset(checkpoints.protected_starts.offsets, log).value_or(0);
+  if (log.is_copy) return;
+  log.recovery_point = find_offset(checkpoints.recovery_points.offsets, log).value_or(0);
+  log.compacted_to = find_offset(checkpoints.compacted.offsets, log);
+}
+
+io::Task<Result<void>> LogDirs::read_topic_id(FoundLog& log) {
+  const std::string path = join_path(log.path, partition_metadata_name);
+  auto text = co_await reactor_.files().read_file(path, small_file_bytes_max);
+  if (!text.has_value() && text.error() == IoError::not_found) {
+    auto listed = co_await reactor_.files().list(log.path);
+    if (!listed.has_value()) co_return std::unexpected(broken(log.path, listed.error()));
+    log.is_incomplete = std::ranges::none_of(*listed, [](const io::DirectoryEntry& entry) {
+      const auto name = parse_offset_file_name(entry.name);
+      return name.has_value() && name->suffix == suffix::log;
+    });
+    if (!log.is_incomplete && log.listed_id.has_value()) log.damage = unknown_topic_text(path, "it is missing");
+    co_return Result<void>{};
+  }
+  const bool is_too_long = !text.has_value() && text.error() == IoError::other;
+  if (!text.has_value() && !is_too_long) co_return std::unexpected(broken(path, text.error()));
+  const Result<Uuid> id = is_too_long
+                              ? failure(fmt::format("it is longer than {} bytes, or no file", small_file_bytes_max))
+                              : parse_partition_metadata(as_text(text->view()));
+  if (!id.has_value()) {
+    log.damage = unknown_topic_text(path, id.error().text);
+  } else if (log.listed_id.has_value() && *id != *log.listed_id && is_same_topic(*id, *log.listed_id)) {
+    log.damage = unknown_topic_text(path, "its topic id is damaged");
+  } else {
+    log.topic_id = *id;
+  }
+  co_return Result<void>{};
+}
+
+// A renamed folder does not count as missing: a topic deleted just before a crash keeps its checkpoint entry.
+void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries,
+                           std::span<const FoundLog> found) {
+  OffsetsByName& missing = lost_logs_.directories[number].missing;
+  for (const Checkpoint* checkpoint : {&checkpoints_[number].recovery_points, &checkpoints_[number].high_watermarks})
+    for (const auto& [name, offset] : checkpoint->offsets)
+      if (offset > 0) missing[name] = std::max(missing[name], offset);
+  for (const io::DirectoryEntry& entry : entries) {
+    const auto name = parse_partition_directory(set_aside_name(entry.name).value_or(""));
+    if (name.has_value()) missing.erase({name->topic, name->index});
+  }
+  for (const FoundLog& log : found)
+    if (log.topic_id.has_value()) missing.erase({log.topic, log.index});
+}
+
+// -- the lists of replicas
+
+void LogDirs::note_created(const LogName& name, const Uuid& topic_id) {
+  if (!present_.empty()) {
+    present_[name.directory].topic_ids[{name.topic, name.index}] = topic_id;
+    return;
+  }
+  created_[name.directory] += replica_list_line(name.topic, name.index, topic_id);
+  if (!appending_) tasks_.spawn(append_created());
+}
+
+// In every directory, because a log that has moved is still listed where it was created.
+void LogDirs::note_removed(const std::string& topic, const TopicPartition& partition) {
+  for (ReplicaList& list : present_) list.remove(topic, partition.index, partition.topic_id);
+  if (!present_.empty()) return;
+  for (std::string& lines : created_) lines += removed_replica_line(topic, partition.index, partition.topic_id);
+  if (!appending_) tasks_.spawn(append_created());
+}
+
+// A line that is not written only blurs the evidence of a later loss, so nothing is synced and failures are ignored.
+io::Task<void> LogDirs::append_created() {
+  appending_ = true;
+  const auto has_lines = [](const std::string& lines) { return !lines.empty(); };
+  for (auto due = std::ranges::find_if(created_, has_lines); due != created_.end();
+       due = std::ranges::find_if(created_, has_lines)) {
+    const auto number = static_cast<std::size_t>(due - created_.begin());
+    std::vector<Slice> lines(1, Slice::copy_of(as_bytes(std::exchange(*due, {}))));
+    if (offline_[number]) continue;
+    auto file = co_await reactor_.files().open(join_path(all_[number].path, replica_list_name), io::OpenMode::create);
+    if (!file.has_value()) continue;
+    const auto size = co_await (*file)->size();
+    if (!size.has_value() || *size + lines.front().size() > replica_list_bytes_max) continue;
+    const auto written = co_await (*file)->write(*size, std::move(lines));
+    static_cast<void>(written);
+  }
+  appending_ = false;
+}
+
+io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
+  const LostLogs lost = std::exchange(lost_logs_, {});
+  std::vector<ReplicaList> lists = std::exchange(present_, {});
+  appending_ = true;
+  for (std::size_t i = 0; i < lists.size(); ++i) {
+    if (offline_[i]) continue;
+    const DirectoryEvidence& evidence = lost.directories[i];
+    // These lines show whose the remaining checkpoint entries are.
+    for (const auto& [name, end] : evidence.missing)
+      if (const auto id = evidence.replicas.find(name.first, name.second)) lists[i].topic_ids.emplace(name, *id);
+    for (const Checkpoint* checkpoint : {&checkpoints_[i].recovery_points, &checkpoints_[i].high_watermarks})
+      for (const auto& [name, end] : checkpoint->offsets)
+        if (evidence.replicas.topic_ids.contains(name)) lists[i].topic_ids.emplace(name, Uuid{});  // as removed
+    lists[i].broker_epoch = epoch;
+    const std::string path = join_path(all_[i].path, replica_list_name);
+    Slice text = Slice::copy_of(as_bytes(replica_list_text(lists[i])));
+    io::IoStatus done;
+    if (evidence.is_older_copy) done = co_await reactor_.files().remove(join_path(all_[i].path, clean_shutdown_name));
+    if (done.has_value()) done = co_await reactor_.files().replace_file(path, std::move(text));
+    if (!done.has_value()) logger_.warn("Writing {} failed: {}", path, io::io_error_text(done.error()));
+  }
+  tasks_.spawn(append_created());
+}
+
+// -- writing ----------------------------------------------------------------------------------------------------------
+
+io::Task<LogDirs::CheckpointLock> LogDirs::lock_checkpoints() {
+  while (is_locked_) {
+    auto [promise, future] = reactor_.make_future<io::Done>();
+    lock_waiters_.push_back(std::move(promise));
+    co_await std::move(future);
+  }
+  is_locked_ = true;
+  co_return CheckpointLock(*this);
+}
+
+// Wakes all waiters, because some may have been cancelled.
+void LogDirs::unlock_checkpoints() {
+  is_locked_ = false;
+  for (io::Promise<io::Done>& waiter : std::exchange(lock_waiters_, {})) waiter.complete({});
+}
+
+io::Task<Result<void>> LogDirs::write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets) {
+  if (checkpoint.on_disk == OnDisk::current && checkpoint.offsets == offsets) co_return Result<void>{};
+  Slice text = Slice::copy_of(
+      as_bytes(checkpoint.is_protected ? protected_checkpoint_text(offsets) : offset_checkpoint_text(offsets)));
+  checkpoint.on_disk = OnDisk::unknown;  // stays so if the write fails or is cancelled
+  auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
+  if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
+  checkpoint.offsets = std::move(offsets);
+  checkpoint.on_disk = OnDisk::current;
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogDirs::write_all(std::string_view name, Checkpoint Checkpoints::* which,
+                                          std::vector<OffsetsByName> by_directory) {
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(by_directory[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::forget(LogName name, Reply<Result<void>> reply) {
+  forgotten_.push_back({std::move(name), std::move(reply)});
+  if (!forgetting_) tasks_.spawn(write_forgotten());
+}
+
+// Batches requests, so that the partitions of a topic share one write.
+io::Task<void> LogDirs::write_forgotten() {
+  forgetting_ = true;
+  while (!forgotten_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Forgotten> some = std::exchange(forgotten_, {});
+    auto done = co_await write_without(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
+    if (done.has_value())
+      done = co_await write_without(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
+    if (done.has_value()) done = co_await write_without(some, protected_starts_name, &Checkpoints::protected_starts);
+    if (done.has_value()) done = co_await write_without(some, log_start_checkpoint_name, &Checkpoints::log_starts);
+    if (done.has_value()) done = co_await write_without(some, compacted_checkpoint_name, &Checkpoints::compacted);
+    for (Forgotten& one : some) one.reply.complete(done);
+  }
+  forgetting_ = false;
+}
+
+io::Task<Result<void>> LogDirs::write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
+                                              Checkpoint Checkpoints::* which) {
+  std::vector<std::optional<OffsetsByName>> left(all_.size());
+  for (const Forgotten& one : forgotten) {
+    const Checkpoint& checkpoint = checkpoints_[one.name.directory].*which;
+    const std::pair key{one.name.topic, one.name.index};
+    // After a failed write the file may still contain the entry.
+    if (checkpoint.on_disk != OnDisk::unknown && !checkpoint.offsets.contains(key)) continue;
+    std::optional<OffsetsByName>& offsets = left[one.name.directory];
+    if (!offsets.has_value()) offsets = checkpoint.offsets;
+    offsets->erase(key);
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!left[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*left[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::lock_name(LogName name, Reply<io::Done> reply) {
+  const auto [at, is_first] = locked_names_.try_emplace(std::move(name));
+  if (is_first) {
+    reply.complete({});
+  } else {
+    at->second.push_back(std::move(reply));
+  }
+}
+
+void LogDirs::unlock_name(const LogName& name) {
+  const auto at = locked_names_.find(name);
+  HW_CHECK(at != locked_names_.end());
+  if (at->second.empty()) {
+    locked_names_.erase(at);
+    return;
+  }
+  Reply<io::Done> next = std::move(at->second.front());
+  at->second.pop_front();
+  next.complete({});
+}
+
+void LogDirs::raise_log_starts(std::vector<LogPosition> logs, Reply<Result<void>> reply) {
+  raised_.push_back({std::move(logs), std::move(reply)});
+  if (!raising_) tasks_.spawn(write_raised());
+}
+
+io::Task<void> LogDirs::write_raised() {
+  raising_ = true;
+  while (!raised_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Raised> some = std::exchange(raised_, {});
+    auto done = co_await write_log_starts_of(some, protected_starts_name, &Checkpoints::protected_starts);
+    if (done.has_value())
+      done = co_await write_log_starts_of(some, log_start_checkpoint_name, &Checkpoints::log_starts);
+    for (Raised& one : some) one.reply.complete(done);
+  }
+  raising_ = false;
+}
+
+// A request may be older than the last full checkpoint, so a start offset is never lowered.
+io::Task<Result<void>> LogDirs::write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
+                                                    Checkpoint Checkpoints::* which) {
+  std::vector<std::optional<OffsetsByName>> next(all_.size());
+  for (const Raised& one : raised) {
+    for (const LogPosition& log : one.logs) {
+      const Checkpoint& checkpoint = checkpoints_[log.directory].*which;
+      if (log.log_start <= (checkpoint.is_protected ? 0 : log.first_segment)) continue;
+      std::optional<OffsetsByName>& offsets = next[log.directory];
+      if (!offsets.has_value()) offsets = checkpoint.offsets;
+      Offset& start = (*offsets)[{log.topic, log.index}];
+      start = std::max(start, log.log_start);
+    }
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!next[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*next[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+void LogDirs::lower_ends(LogEnd log, Reply<Result<void>> reply) {
+  lowered_.push_back({std::move(log), std::move(reply)});
+  if (!lowering_) tasks_.spawn(write_lowered());
+}
+
+io::Task<void> LogDirs::write_lowered() {
+  lowering_ = true;
+  while (!lowered_.empty()) {
+    const CheckpointLock held = co_await lock_checkpoints();
+    std::vector<Lowered> some = std::exchange(lowered_, {});
+    auto done = co_await write_lower(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
+    if (done.has_value())
+      done = co_await write_lower(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
+    if (done.has_value()) done = co_await write_lower(some, protected_starts_name, &Checkpoints::protected_starts);
+    if (done.has_value()) done = co_await write_lower(some, log_start_checkpoint_name, &Checkpoints::log_starts);
+    if (done.has_value()) done = co_await write_lower(some, compacted_checkpoint_name, &Checkpoints::compacted);
+    for (Lowered& one : some) one.reply.complete(done);
+  }
+  lowering_ = false;
+}
+
+io::Task<Result<void>> LogDirs::write_lower(const std::vector<Lowered>& lowered, std::string_view name,
+                                            Checkpoint Checkpoints::* which) {
+  std::vector<std::optional<OffsetsByName>> next(all_.size());
+  const bool holds_starts = which == &Checkpoints::log_starts || which == &Checkpoints::protected_starts;
+  for (const Lowered& one : lowered) {
+    if (one.log.of == (holds_starts ? LogEnd::Of::all_but_start : LogEnd::Of::start)) continue;
+    const LogName& log = one.log.name;
+    if ((checkpoints_[log.directory].*which).on_disk == OnDisk::absent) continue;
+    std::optional<OffsetsByName>& offsets = next[log.directory];
+    if (!offsets.has_value()) offsets = (checkpoints_[log.directory].*which).offsets;
+    const auto known = offsets->find({log.topic, log.index});
+    if (known != offsets->end()) known->second = std::min(known->second, one.log.end);
+  }
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    if (!next[i].has_value() || offline_[i]) continue;
+    std::string path = join_path(all_[i].path, name);
+    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*next[i]));
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_recovery_points(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) offsets[log.directory][{log.topic, log.index}] = log.recovery_point;
+  auto written = co_await write_all(recovery_point_checkpoint_name, &Checkpoints::recovery_points, std::move(offsets));
+  co_return written;
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_high_watermarks(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) offsets[log.directory][{log.topic, log.index}] = log.high_watermark;
+  auto written = co_await write_all(high_watermark_checkpoint_name, &Checkpoints::high_watermarks, std::move(offsets));
+  co_return written;
+}
+
+std::vector<OffsetsByName> LogDirs::starts_of(const std::vector<LogPosition>& logs,
+                                              Checkpoint Checkpoints::* which) const {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs) {
+    // The start may have been raised since the positions were collected.
+    const Checkpoint& known = checkpoints_[log.directory].*which;
+    const auto raised = known.offsets.find({log.topic, log.index});
+    const Offset start = raised == known.offsets.end() ? log.log_start : std::max(log.log_start, raised->second);
+    if (start > (known.is_protected ? 0 : log.first_segment)) offsets[log.directory][{log.topic, log.index}] = start;
+  }
+  return offsets;
+}
+
+io::Task<Result<void>> LogDirs::checkpoint_log_starts(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets = starts_of(logs, &Checkpoints::protected_starts);
+  auto written = co_await write_all(protected_starts_name, &Checkpoints::protected_starts, std::move(offsets));
+  if (!written.has_value()) co_return written;
+  offsets = starts_of(logs, &Checkpoints::log_starts);
+  written = co_await write_all(log_start_checkpoint_name, &Checkpoints::log_starts, std::move(offsets));
+  co_return written;
+}
+
+// Does not create an empty file.
+io::Task<Result<void>> LogDirs::checkpoint_compacted(std::vector<LogPosition> logs) {
+  std::vector<OffsetsByName> offsets(all_.size());
+  for (const LogPosition& log : logs)
+    if (log.compacted_to.has_value()) offsets[log.directory][{log.topic, log.index}] = *log.compacted_to;
+  for (std::size_t i = 0; i < all_.size(); ++i) {
+    Checkpoint& checkpoint = checkpoints_[i].compacted;
+    if (offline_[i] || (offsets[i].empty() && checkpoint.on_disk == OnDisk::absent)) continue;
+    std::string path = join_path(all_[i].path, compacted_checkpoint_name);
+    auto written = co_await write_offsets(std::move(path), checkpoint, std::move(offsets[i]));
+    if (written.has_value()) written = co_await protect_compacted(i);
+    if (!written.has_value()) co_return written;
+  }
+  co_return Result<void>{};
+}
+
+// The lower of the two offsets counts, so this copy need not follow when entries are lowered or removed.
+io::Task<Result<void>> LogDirs::protect_compacted(std::size_t number) {
+  Checkpoints& checkpoints = checkpoints_[number];
+  std::string path = join_path(all_[number].path, protected_compacted_name);
+  auto written =
+      co_await write_offsets(std::move(path), checkpoints.protected_compacted, checkpoints.compacted.offsets);
+  co_return written;
+}
+
+void LogDirs::note_compacted(LogEnd log, Reply<Result<void>> reply) {
+  tasks_.spawn(write_compacted(std::move(log), std::move(reply)));
+}
+
+io::Task<void> LogDirs::write_compacted(LogEnd log, Reply<Result<void>> reply) {
+  const CheckpointLock held = co_await lock_checkpoints();
+  const std::size_t number = log.name.directory;
+  Result<void> done;
+  if (!offline_[number]) {
+    Checkpoint& checkpoint = checkpoints_[number].compacted;
+    OffsetsByName offsets = checkpoint.offsets;
+    offsets[{log.name.topic, log.name.index}] = log.end;
+    std::string path = join_path(all_[number].path, compacted_checkpoint_name);
+    done = co_await write_offsets(std::move(path), checkpoint, std::move(offsets));
+    if (done.has_value()) done = co_await protect_compacted(number);
+  }
+  reply.complete(done);
+}
+
+io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed) {
+  for (const std::size_t i : closed) {
+    if (offline_[i]) continue;
+    auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
+    if (!removed.has_value()) co_return removed;
+    const std::string path = join_path(all_[i].path, clean_shutdown_name);
+    Slice text = Slice::copy_of(as_bytes(clean_shutdown_text(epoch)));
+    auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
+    if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,73 @@
+// Calls the LogDirs on core 0 from any core. One per core.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/routing/cores.h"
+#include "io/task.h"
+
+namespace highwater::engine {
+
+class LogDirsProxy {
+ public:
+  LogDirsProxy(Cores& cores, CoreIndex self, LogDirs& directories)
+      : cores_(cores), self_(self), directories_(directories) {}
+
+  // See the methods of LogDirs. The futures complete on the calling core.
+  io::Future<io::Done> lock_name(LogDirs::LogName name) {
+    return cores_.call<io::Done>(self_, 0, [&target = directories_, name = std::move(name)](Reply<io::Done> reply) {
+      target.lock_name(name, std::move(reply));
+    });
+  }
+  void unlock_name(LogDirs::LogName name) {
+    cores_.post(0, [&target = directories_, name = std::move(name)] { target.unlock_name(name); });
+  }
+  io::Future<Result<void>> forget(LogDirs::LogName name) {
+    return cores_.call<Result<void>>(
+        self_, 0, [&target = directories_, name = std::move(name)](Reply<Result<void>> reply) mutable {
+          target.forget(std::move(name), std::move(reply));
+        });
+  }
+  io::Future<std::optional<std::string>> why_lost(AbsentReplica replica) {
+    using Why = std::optional<std::string>;
+    return cores_.call<Why>(self_, 0, [&target = directories_, replica = std::move(replica)](Reply<Why> reply) {
+      reply.complete(target.why_lost(replica));
+    });
+  }
+  void note_created(LogDirs::LogName name, Uuid topic_id) {
+    cores_.post(0, [&target = directories_, name = std::move(name), topic_id] { target.note_created(name, topic_id); });
+  }
+  void note_removed(std::string topic, TopicPartition partition) {
+    cores_.post(
+        0, [&target = directories_, topic = std::move(topic), partition] { target.note_removed(topic, partition); });
+  }
+  io::Future<Result<void>> raise_log_starts(std::vector<LogPosition> logs) {
+    return cores_.call<Result<void>>(
+        self_, 0, [&target = directories_, logs = std::move(logs)](Reply<Result<void>> reply) mutable {
+          target.raise_log_starts(std::move(logs), std::move(reply));
+        });
+  }
+  io::Future<Result<void>> lower_ends(LogDirs::LogEnd log) {
+    return cores_.call<Result<void>>(self_, 0,
+                                     [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
+                                       target.lower_ends(std::move(log), std::move(reply));
+                                     });
+  }
+  io::Future<Result<void>> note_compacted(LogDirs::LogEnd log) {
+    return cores_.call<Result<void>>(self_, 0,
+                                     [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
+                                       target.note_compacted(std::move(log), std::move(reply));
+                                     });
+  }
+
+ private:
+  Cores& cores_;
+  CoreIndex self_;
+  LogDirs& directories_;
+};
+
+}  // namespace highwater::engine

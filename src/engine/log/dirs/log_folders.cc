@@ -1,0 +1,210 @@
+#include "engine/log/dirs/log_folders.h"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "engine/log/dirs/suspect_files.h"
+#include "engine/log/storage/checkpoint_text.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr Duration path_first_backoff = Duration::from_ms(5);
+constexpr Duration path_timeout = Duration::from_seconds(10);
+
+}  // namespace
+
+LogFolders::LogFolders(io::Reactor& reactor, Logger logger, LogDirsProxy& log_dirs, LogDirHealth& health,
+                       LeavingFiles& leaving_files)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      log_dirs_(log_dirs),
+      health_(health),
+      leaving_files_(leaving_files),
+      tasks_(reactor.ready()) {}
+
+// Stale checkpoint entries are removed before the topic id is written; after that they would apply to the new log.
+io::Task<LogFolders::Created> LogFolders::create(LogDirs::LogName name, Uuid topic_id, IsCancelled is_cancelled,
+                                                 std::optional<std::string> loss) {
+  const std::string path =
+      join_path(health_.directory(name.directory).path, partition_directory_name(name.topic, name.index));
+  co_await log_dirs_.lock_name(name);
+  bool good = co_await wait_for_path(path, topic_id, std::move(is_cancelled));
+  // The checkpoint entries may be the only evidence of the loss.
+  if (good && loss.has_value()) good = co_await mark_suspect(path, std::move(*loss));
+  if (good) good = co_await forget_older(name);
+  Created made = Created::none;
+  if (good) {
+    const bool is_whole = co_await write_folder(path, topic_id);
+    made = is_whole ? Created::whole : Created::partial;
+    if (is_whole) log_dirs_.note_created(name, topic_id);
+  }
+  log_dirs_.unlock_name(name);
+  co_return made;
+}
+
+// A recreated topic has a new id, so another core may still be renaming the old folder. A folder that stays is a stray
+// and is set aside. A cancelled creation must not do that: the folder may belong to a newer topic on another core.
+io::Task<bool> LogFolders::wait_for_path(std::string folder, Uuid topic_id, IsCancelled is_cancelled) {
+  io::FileSystem& files = reactor_.files();
+  const std::string metadata = join_path(folder, partition_metadata_name);
+  Duration pause = path_first_backoff;
+  bool had_no_id = false;
+  for (const Instant limit = reactor_.now() + path_timeout;;) {
+    if (is_cancelled()) co_return false;
+    auto listed = co_await files.list(folder);
+    if (!listed.has_value()) {
+      if (listed.error() == io::IoError::not_found) co_return true;
+      health_.note_failure("Making", folder, listed.error());
+      co_return false;
+    }
+    const bool has_log = std::ranges::any_of(*listed, [](const io::DirectoryEntry& entry) {
+      const auto name = parse_offset_file_name(entry.name);
+      return name.has_value() && name->suffix == suffix::log;
+    });
+    auto text = co_await files.read_file(metadata, 4096);
+    if (!text.has_value() && !has_log) {  // an interrupted creation
+      found_.forget_without_id(folder);
+      co_return true;
+    }
+    if (text.has_value() && parse_partition_metadata(as_text(text->view())) == topic_id) co_return true;
+    if (is_cancelled()) co_return false;
+    const bool is_stray = found_.forget_with_id(folder);
+    // A missing id must be seen twice, because the folder may have been renamed between the two reads above.
+    const bool has_no_id = !text.has_value();
+    if ((has_no_id && had_no_id) || is_stray || reactor_.now() >= limit) break;
+    had_no_id = has_no_id;
+    co_await reactor_.sleep_until(reactor_.now() + pause);
+    pause = pause * 2;
+  }
+  const bool is_free = co_await set_stray_aside(std::move(folder));
+  co_return is_free;
+}
+
+io::Task<bool> LogFolders::set_stray_aside(std::string folder) {
+  found_.forget_without_id(folder);
+  const std::string_view name = std::string_view(folder).substr(folder.rfind('/') + 1);
+  const auto parsed = parse_partition_directory(name);
+  auto renamed = co_await retire(folder, parsed->topic, parsed->index, Retired::stray);
+  co_return renamed.has_value();
+}
+
+io::Task<bool> LogFolders::forget_older(LogDirs::LogName name) {
+  auto forgotten = co_await log_dirs_.forget(name);
+  if (!forgotten.has_value()) logger_.error("Making {}-{} failed: {}", name.topic, name.index, forgotten.error().text);
+  co_return forgotten.has_value();
+}
+
+// The folder carries its topic id before it holds a log, and its name is durable before anything in it is.
+io::Task<bool> LogFolders::write_folder(std::string folder, Uuid topic_id) {
+  io::FileSystem& files = reactor_.files();
+  std::string parent = folder.substr(0, folder.rfind('/'));
+  auto made = co_await files.make_directories(folder);
+  std::string path = join_path(folder, partition_metadata_name);
+  Slice text = Slice::copy_of(as_bytes(partition_metadata_text(topic_id)));
+  if (made.has_value()) made = co_await files.replace_file(std::move(path), std::move(text));
+  if (made.has_value()) made = co_await files.sync_directory(std::move(parent));
+  if (made.has_value()) co_return true;
+  health_.note_failure("Making", folder, made.error());
+  co_return false;
+}
+
+io::Task<bool> LogFolders::mark_suspect(std::string folder, std::string reason) {
+  auto marked = co_await reactor_.files().make_directories(folder);
+  if (marked.has_value()) marked = co_await write_suspect_marker(reactor_.files(), folder, std::move(reason));
+  if (!marked.has_value()) health_.note_failure("Marking", folder, marked.error());
+  co_return marked.has_value();
+}
+
+io::Task<std::optional<std::string>> LogFolders::retire(std::string path, std::string topic, std::int32_t index,
+                                                        Retired as) {
+  const Uuid unique = Uuid::from_halves(reactor_.random().next(), reactor_.random().next());
+  const std::string parent = path.substr(0, path.rfind('/'));
+  std::string renamed = join_path(parent, retired_directory_name(topic, index, unique, as));
+  auto moved = co_await reactor_.files().rename(path, renamed);
+  if (moved.has_value()) moved = co_await reactor_.files().sync_directory(parent);
+  if (moved.has_value()) {
+    logger_.info("{} is now {}", path, renamed);
+    co_return renamed;
+  }
+  if (moved.error() == io::IoError::not_found) {
+    logger_.warn("{} is gone already", path);
+  } else {
+    health_.note_failure("Renaming", path, moved.error());
+  }
+  co_return std::nullopt;
+}
+
+void LogFolders::retire_strays(const HostedPaths& paths, io::WaitGroup& pending) {
+  for (FoundLog& log : found_.take_all()) {
+    const auto served = paths.find({log.topic, log.index});
+    const bool is_here = served != paths.end();
+    const bool may_be_made = is_here && (served->second.empty() || served->second == log.path);
+    if (log.is_incomplete && !log.is_copy && may_be_made) continue;
+    pending.begin();
+    // A move was interrupted at its first step, or the directory failed and the log was created in another one.
+    if (log.is_incomplete && (log.is_copy || is_here)) {
+      tasks_.spawn(remove_incomplete(std::move(log), pending));
+      continue;
+    }
+    logger_.warn("{} belongs to no partition of this broker", log.path);
+    if (log.topic_id.has_value() && !is_here) log_dirs_.note_removed(log.topic, {*log.topic_id, log.index});
+    tasks_.spawn(retire_stray(std::move(log), pending));
+  }
+}
+
+// Takes the name lock, because a topic of the same name may be about to use this folder.
+io::Task<void> LogFolders::remove_incomplete(FoundLog log, io::WaitGroup& pending) {
+  const LogDirs::LogName name{log.directory, log.topic, log.index};
+  co_await log_dirs_.lock_name(name);
+  auto text = co_await reactor_.files().read_file(join_path(log.path, partition_metadata_name), 4096);
+  const bool is_incomplete = !text.has_value() && text.error() == io::IoError::not_found;
+  if (is_incomplete) co_await remove(std::move(log.path));
+  log_dirs_.unlock_name(name);
+  pending.end();
+}
+
+// Rechecks the topic id, because a recreated topic may have taken over the path.
+io::Task<void> LogFolders::retire_stray(FoundLog log, io::WaitGroup& pending) {
+  auto text = co_await reactor_.files().read_file(join_path(log.path, partition_metadata_name), 4096);
+  std::optional<Uuid> id;
+  if (text.has_value())
+    if (const auto parsed = parse_partition_metadata(as_text(text->view())); parsed.has_value()) id = *parsed;
+  if (id == log.topic_id) {
+    auto renamed = co_await retire(log.path, log.topic, log.index, Retired::stray);
+    static_cast<void>(renamed);
+  }
+  pending.end();
+}
+
+void LogFolders::remove_later(std::string path, Duration delay) {
+  scheduled_.insert(path);
+  tasks_.spawn(remove_after(std::move(path), delay));
+}
+
+io::Task<void> LogFolders::remove_after(std::string path, Duration delay) {
+  co_await reactor_.sleep_until(reactor_.now() + delay);
+  if (scheduled_.erase(path) != 0) co_await remove(std::move(path));
+}
+
+io::Task<void> LogFolders::remove_scheduled() {
+  leaving_files_.hurry();
+  for (const std::string& path : std::exchange(scheduled_, {})) co_await remove(path);
+  co_await removals_.wait(reactor_);
+}
+
+io::Task<void> LogFolders::remove(std::string path) {
+  removals_.begin();
+  // Segments may be large, so they are deleted incrementally. remove_tree() deletes the rest.
+  auto listed = co_await reactor_.files().list(path);
+  for (const io::DirectoryEntry& entry : listed.value_or(std::vector<io::DirectoryEntry>{}))
+    if (entry.name.contains(suffix::log)) co_await leaving_files_.remove(join_path(path, entry.name));
+  auto removed = co_await reactor_.files().remove_tree(path);
+  if (!removed.has_value()) logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+  removals_.end();
+}
+
+}  // namespace highwater::engine

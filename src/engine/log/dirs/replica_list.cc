@@ -1,0 +1,77 @@
+#include "engine/log/dirs/replica_list.h"
+
+#include <fmt/format.h>
+
+#include "engine/log/storage/file_names.h"
+#include "foundation/base/whole_number.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::string_view epoch_key = "broker.epoch";
+constexpr std::string_view removed_prefix = "removed ";
+
+}  // namespace
+
+std::optional<Uuid> ReplicaList::find(const std::string& topic, std::int32_t index) const {
+  const auto found = topic_ids.find({topic, index});
+  return found == topic_ids.end() || found->second.is_zero() ? std::nullopt : std::optional(found->second);
+}
+
+// The name stays with an id of zero, because the checkpoints keep their entry until they are written again.
+void ReplicaList::remove(const std::string& topic, std::int32_t index, const Uuid& topic_id) {
+  if (find(topic, index).value_or(topic_id) == topic_id) topic_ids[{topic, index}] = Uuid{};
+}
+
+bool is_same_topic(const Uuid& one, const Uuid& other) {
+  const std::string first = one.to_text();
+  const std::string second = other.to_text();
+  std::size_t differences = 0;
+  for (std::size_t i = 0; i < first.size(); ++i) differences += first[i] != second[i] ? 1u : 0u;
+  return differences <= 1;
+}
+
+std::string replica_list_line(std::string_view topic, std::int32_t index, const Uuid& topic_id) {
+  return fmt::format("{} {}\n", topic_id.to_text(), partition_directory_name(topic, index));
+}
+
+std::string removed_replica_line(std::string_view topic, std::int32_t index, const Uuid& topic_id) {
+  return std::string(removed_prefix) + replica_list_line(topic, index, topic_id);
+}
+
+std::string replica_list_text(const ReplicaList& list) {
+  std::string text = fmt::format("{} {}\n", epoch_key, list.broker_epoch.value_or(-1));
+  for (const auto& [name, topic_id] : list.topic_ids)
+    text += (topic_id.is_zero() ? removed_replica_line : replica_list_line)(name.first, name.second, topic_id);
+  return text;
+}
+
+ReplicaList parse_replica_list(std::string_view text) {
+  ReplicaList list;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    std::string_view line = text.substr(0, end);
+    text.remove_prefix(end + 1);
+    const bool is_removal = line.starts_with(removed_prefix);
+    if (is_removal) line.remove_prefix(removed_prefix.size());
+    const std::size_t blank = line.find(' ');
+    if (blank == std::string_view::npos) continue;
+    const std::string_view key = line.substr(0, blank);
+    const std::string_view value = line.substr(blank + 1);
+    if (key == epoch_key) {
+      list.broker_epoch = whole_number<BrokerEpoch>(value);
+      continue;
+    }
+    const auto topic_id = Uuid::from_text(key);
+    const auto name = parse_partition_directory(value);
+    if (!topic_id.has_value() || !name.has_value()) continue;
+    if (is_removal) {
+      list.remove(name->topic, name->index, *topic_id);
+    } else {
+      list.topic_ids[{name->topic, name->index}] = *topic_id;
+    }
+  }
+  return list;
+}
+
+}  // namespace highwater::engine

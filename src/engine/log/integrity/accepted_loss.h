@@ -1,0 +1,39 @@
+// Makes a log with damaged or missing batches usable again, by giving up their records. The log must be closed. Each
+// lost range becomes an empty batch, as compaction leaves one, so that the records behind it keep their offsets and no
+// gap remains. Damage at the end of the log is cut off. Lost transaction markers are written again if their outcome is
+// known (lost_markers.h). A changed segment is kept as `N.log.<time>.damaged`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "engine/log/integrity/lost_markers.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/result.h"
+#include "io/reactor.h"
+#include "io/task.h"
+
+namespace highwater::engine {
+
+struct AcceptedLoss {
+  struct Range {
+    std::string segment;  // the path
+    std::string kept_as;
+    Offset first = 0;
+    Offset past = 0;  // no_offset: the log now ends at `first`
+  };
+  std::vector<Range> lost;
+  // Open at a lost range, with an unknown outcome: the producer's next marker decides.
+  std::vector<LostMarkers::Transaction> undecided;
+  Offset end = 0;  // of the log; 0 without segments
+};
+
+struct DamagedLog {
+  std::string folder;
+  bool is_compacted = false;  // then a gap between two segments is no loss
+};
+
+// An error names the file.
+io::Task<Result<AcceptedLoss>> accept_loss(io::Reactor& reactor, DamagedLog log);
+
+}  // namespace highwater::engine

@@ -1,0 +1,339 @@
+#include "engine/log/journal/journal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "foundation/base/planted.h"
+#include "foundation/crypto/crc32c.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::uint64_t file_bytes_min = std::uint64_t{32} << 10;
+constexpr std::uint64_t volume_share = 16;  // the journals take at most this part of a small volume
+constexpr std::uint64_t largest_block_bytes = std::uint64_t{2} << 20;
+// A file grows by zeros ahead of small blocks, so that most syncs have no metadata to write. For large blocks, the
+// zeros would cost more than that saves.
+constexpr std::uint64_t growth_bytes_max = std::uint64_t{1} << 20;
+// While many logs write at once, blocks are begun at an interval, unless they are large already. That saves most device
+// writes. It grows with the number of busy logs, so that a few clients that wait for each response are not delayed.
+constexpr std::size_t concurrent_logs_min = 4;
+constexpr Duration interval_per_log = Duration::from_us(12);
+constexpr Duration interval_max = Duration::from_ms(6);
+constexpr std::uint64_t prompt_block_bytes = std::uint64_t{128} << 10;
+constexpr std::string_view notice_text =
+    "This directory holds acknowledged records that the partitions' files may lack. Highwater removes it when it "
+    "starts\n"
+    "or stops cleanly. Before you start Apache Kafka or copy a partition's folder, run: highwater journal replay\n";
+constexpr Duration age_min = Duration::from_ms(100);
+
+io::Future<JournalOutcome> at_once(JournalOutcome outcome) { return io::Future<JournalOutcome>::ready(outcome); }
+
+}  // namespace
+
+JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
+  blocks += other.blocks;
+  entries += other.entries;
+  bytes += other.bytes;
+  overflows += other.overflows;
+  return *this;
+}
+
+JournaledLog::JournaledLog(Journal& journal, const TopicPartition& partition, std::function<void()> request_sync)
+    : journal_(journal), partition_(partition), request_sync_(std::move(request_sync)) {}
+
+io::Future<JournalOutcome> JournaledLog::append(JournalEntry entry, std::vector<Slice> batches) {
+  entry.partition = partition_;
+  for (const Slice& piece : batches) entry.length += static_cast<std::uint32_t>(piece.size());
+  return journal_.submit(*this, entry, std::move(batches));
+}
+
+void JournaledLog::note_fenced() {
+  if (is_unsynced() || has_request_) journal_.fail("a log with entries in the journal was fenced");
+}
+
+io::Future<JournalOutcome> JournaledLog::release() {
+  if (!has_entries() || HW_PLANTED("journal_release_skipped")) return at_once(JournalOutcome::durable);
+  return journal_.submit(*this, {.partition = partition_}, {});
+}
+
+Journal::Journal(io::Reactor& reactor, Logger logger, std::string log_directory, JournalOptions options)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      log_directory_(std::move(log_directory)),
+      options_(options),
+      tasks_(reactor.ready()) {
+  options_.age_max = std::max(options_.age_max, age_min);
+}
+
+io::Task<void> Journal::stop() {
+  fail("the broker has stopped");
+  co_await writing_.wait(reactor_);
+  for (File& file : files_) file.handle.reset();
+}
+
+bool Journal::is_live(std::uint64_t generation) const {
+  return std::ranges::any_of(files_,
+                             [&](const File& file) { return file.is_used && file.header.generation == generation; });
+}
+
+// Of a block's own table and batches. With the previous block's table, it then fits into an empty file.
+std::uint64_t Journal::block_bytes_max() const {
+  return std::min(largest_block_bytes, (capacity_ - journal_header_bytes - journal_block_header_bytes) / 2);
+}
+
+io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const JournalEntry& entry, std::vector<Slice> batches) {
+  if (state_ == State::failed) return at_once(JournalOutcome::failed);
+  const bool lacks_space = reactor_.now() < no_space_until_;
+  if (state_ == State::absent) {
+    if (!is_working_ && !lacks_space && !is_stopping_) tasks_.spawn(create());
+    return at_once(JournalOutcome::unavailable);
+  }
+  auto [promise, future] = reactor_.make_future<JournalOutcome>();
+  log.has_request_ = true;
+  Request request{&log, entry, std::move(batches), std::move(promise)};
+  const bool fits = entry.length <= journal_append_bytes_max && journal_entry_bytes + entry.length <= block_bytes_max();
+  if (is_full_ || lacks_space || !fits) {
+    refuse(std::move(request));
+  } else {
+    pending_bytes_ += entry.length;
+    pending_.push_back(std::move(request));
+  }
+  wake();
+  return std::move(future);
+}
+
+// An append is then made durable by its segment. A release is unnecessary once the log's entries are recycled.
+void Journal::refuse(Request request) {
+  if (!request.entry.is_release()) {
+    ++counters_.overflows;
+    finish(request, JournalOutcome::unavailable);
+  } else if (request.log->has_entries()) {
+    awaiting_recycling_.push_back(std::move(request));
+    request_syncs();
+  } else {
+    finish(request, JournalOutcome::durable);
+  }
+}
+
+void Journal::refuse_pending() {
+  pending_bytes_ = 0;
+  for (Request& request : std::exchange(pending_, {})) refuse(std::move(request));
+  request_syncs();
+}
+
+void Journal::finish(Request& request, JournalOutcome outcome) {
+  if (request.log != nullptr) request.log->has_request_ = false;
+  request.promise.complete(outcome);
+}
+
+// A failure empties the queues.
+void Journal::forget(JournaledLog& log) {
+  log.note_fenced();
+  note_synced(log);
+  if (!log.has_request_) return;
+  for (Request& request : in_flight_)
+    if (request.log == &log) request.log = nullptr;
+}
+
+void Journal::fail(std::string reason) {
+  if (state_ == State::failed) return;
+  state_ = State::failed;
+  failure_ = std::move(reason);
+  for (Request& request : std::exchange(pending_, {})) finish(request, JournalOutcome::failed);
+  for (Request& request : std::exchange(awaiting_recycling_, {})) finish(request, JournalOutcome::failed);
+}
+
+io::Task<void> Journal::create() {
+  is_working_ = true;
+  writing_.begin();
+  const io::IoStatus created = co_await create_files();
+  if (state_ == State::absent && created.has_value()) {
+    state_ = State::ready;
+    logger_.info("The journal of core {} in {} may grow to {} bytes", options_.core, log_directory_, 2 * capacity_);
+  }
+  if (!created.has_value()) {
+    no_space_until_ = reactor_.now() + no_space_pause;
+    if (!std::exchange(has_warned_, true))
+      logger_.warn("The journal in {} cannot be created: {}. Each log syncs its own writes until it can",
+                   log_directory_, io::io_error_text(created.error()));
+  }
+  is_working_ = false;
+  writing_.end();
+}
+
+io::Task<io::IoStatus> Journal::create_files() {
+  io::FileSystem& files = reactor_.files();
+  const auto space = co_await files.space(log_directory_);
+  if (!space.has_value()) co_return std::unexpected(space.error());
+  const std::uint64_t share = std::min(options_.bytes, space->total_bytes / volume_share) / options_.cores / 2;
+  capacity_ = std::max(file_bytes_min, share - (share % journal_page_bytes));
+
+  const std::string directory = fmt::format("{}/{}", log_directory_, journal_directory_name);
+  auto done = co_await files.make_directories(directory);
+  if (done.has_value()) done = co_await files.sync_directory(log_directory_);
+  for (std::size_t number = 0; number < files_.size() && done.has_value(); ++number) {
+    File& file = files_[number];
+    file.header = {.generation = number + 1, .salt = reactor_.random().next()};
+    Slice header = Slice::allocate(journal_header_bytes);
+    encode_journal_header(file.header, header.writable());
+    const std::string path = fmt::format("{}/{}", directory, journal_file_name(options_.core, number));
+    done = co_await files.replace_file(path, std::move(header));
+    if (!done.has_value()) break;
+    auto opened = co_await files.open(path, io::OpenMode::read_write);
+    if (!opened.has_value()) co_return std::unexpected(opened.error());
+    file.handle = std::move(*opened);
+    file.handle->begin_direct_writes();  // otherwise the writes go through the page cache
+    file.first_sequence = sequence_;
+  }
+  std::string notice = fmt::format("{}/{}", directory, journal_notice_name(options_.core));
+  if (done.has_value()) done = co_await files.replace_file(std::move(notice), Slice::copy_of(as_bytes(notice_text)));
+  // Last, so that a guard without any file shows that the journal was lost.
+  std::string guard = fmt::format("{}/{}", log_directory_, journal_guard_name);
+  if (done.has_value()) done = co_await files.make_directories(std::move(guard));
+  if (done.has_value()) done = co_await files.sync_directory(log_directory_);
+  co_return done;
+}
+
+void Journal::wake() {
+  if (!is_working_ && state_ == State::ready) reactor_.request_turn_end(*this);
+}
+
+// Logs append from their own hooks, so the block is begun behind all the hooks that are requested now.
+void Journal::at_turn_end() {
+  if (is_working_ || state_ != State::ready) return;
+  is_deferred_ = !is_deferred_;
+  if (is_deferred_) return reactor_.request_turn_end(*this);
+  if (may_recycle() || wants_switch() || is_block_due()) tasks_.spawn(work());
+}
+
+bool Journal::is_block_due() {
+  if (pending_.empty()) return false;
+  if (reactor_.now() >= next_block_at_ || pending_bytes_ >= prompt_block_bytes) return true;
+  if (!std::exchange(has_block_timer_, true)) tasks_.spawn(wake_for_block());
+  return false;
+}
+
+io::Task<void> Journal::wake_for_block() {
+  co_await reactor_.sleep_until(next_block_at_);
+  has_block_timer_ = false;
+  wake();
+}
+
+io::Task<void> Journal::work() {
+  is_working_ = true;
+  writing_.begin();
+  if (wants_switch()) switch_files();
+  if (may_recycle()) {
+    co_await recycle();
+  } else if (!pending_.empty()) {
+    co_await write_block();
+  }
+  is_working_ = false;
+  writing_.end();
+  wake();
+}
+
+// How many of the pending requests the next block takes, and its size.
+std::size_t Journal::count_next_block(std::uint64_t& bytes) const {
+  std::size_t count = 0;
+  bytes = 0;
+  for (const Request& request : pending_) {
+    const std::uint64_t more = journal_entry_bytes + request.entry.length;
+    if (bytes + more > block_bytes_max()) break;
+    bytes += more;
+    ++count;
+  }
+  bytes = journal_pages(bytes + journal_block_header_bytes + (previous_entries_.size() * journal_entry_bytes));
+  return count;
+}
+
+io::Task<void> Journal::write_block() {
+  std::uint64_t bytes = 0;
+  const auto count = static_cast<std::ptrdiff_t>(count_next_block(bytes));
+  if (current().end + bytes > capacity_ && !older().is_used) switch_files();
+  is_full_ = current().end + bytes > capacity_;
+  if (is_full_ || reactor_.now() < no_space_until_) {
+    refuse_pending();
+    co_return;
+  }
+  File& file = current();
+  note_used(file);
+  in_flight_.assign(std::make_move_iterator(pending_.begin()), std::make_move_iterator(pending_.begin() + count));
+  pending_.erase(pending_.begin(), pending_.begin() + count);
+  // Before the write: a replay may find even a block whose write has failed.
+  for (const Request& request : in_flight_) {
+    if (!request.entry.is_release()) note_entry(*request.log);
+    pending_bytes_ -= request.entry.length;
+  }
+  if (in_flight_.size() >= concurrent_logs_min) {
+    const auto busy_logs = static_cast<std::int64_t>(std::max(file.unsynced.size(), to_sync_));
+    next_block_at_ = reactor_.now() + std::min(interval_max, interval_per_log * busy_logs);
+  }
+
+  JournalBlock block{
+      {file.header.salt, sequence_, file.first_sequence, previous_first_sequence_}, file.allocated, {}, {}};
+  block.previous_entries = std::move(previous_entries_);
+  std::vector<Slice> slices(1, encode(block, bytes));
+  std::uint64_t allocated = file.allocated;
+  if (file.end + bytes > allocated) {
+    const std::uint64_t growth = bytes < prompt_block_bytes ? std::min(file.end + bytes, growth_bytes_max) : 0;
+    allocated = std::min(capacity_, file.end + bytes + growth);
+    Slice zeros = io::aligned_slice(allocated - file.end - bytes);
+    std::ranges::fill(zeros.writable(), 0);
+    if (!zeros.empty()) slices.push_back(std::move(zeros));
+  }
+  auto done = co_await file.handle->write(file.end, std::move(slices));
+  const bool lacks_space = !done.has_value() && done.error() == io::IoError::no_space;
+  if (done.has_value()) done = co_await file.handle->sync(io::SyncKind::data);
+
+  if (done.has_value()) {
+    file.end += bytes;
+    file.allocated = allocated;
+    ++sequence_;
+    ++counters_.blocks;
+    counters_.entries += block.entries.size();
+    counters_.bytes += bytes;
+  } else if (lacks_space) {
+    no_space_until_ = reactor_.now() + no_space_pause;
+  } else {
+    fail(fmt::format("writing the journal in {} failed: {}", log_directory_, io::io_error_text(done.error())));
+  }
+  previous_entries_ = std::move(done.has_value() ? block.entries : block.previous_entries);
+  for (Request& request : in_flight_) {
+    if (request.log == nullptr) continue;
+    if (done.has_value()) {
+      if (request.entry.is_release()) request.log->generation_ = 0;
+      finish(request, JournalOutcome::durable);
+    } else if (state_ == State::failed) {
+      finish(request, JournalOutcome::failed);
+    } else {
+      refuse(std::move(request));
+    }
+  }
+  in_flight_.clear();
+  request_syncs();
+}
+
+// Adds the entries of in_flight_ to the block. The checksums are computed from the copy, which is in the CPU's cache.
+Slice Journal::encode(JournalBlock& block, std::size_t bytes) {
+  if (buffer_.size() < bytes) buffer_ = io::aligned_slice(std::max(bytes, 2 * buffer_.size()));
+  const MutableBytes to = buffer_.writable().first(bytes);
+  block.entries.reserve(in_flight_.size());
+  for (const Request& request : in_flight_) block.entries.push_back(request.entry);
+  auto at = to.begin() + static_cast<std::ptrdiff_t>(block.tables_end());
+  for (std::size_t i = 0; i < in_flight_.size(); ++i) {
+    const auto begin = at;
+    for (const Slice& piece : std::exchange(in_flight_[i].batches, {})) at = std::ranges::copy(piece.view(), at).out;
+    block.entries[i].crc = crypto::crc32c(ByteView(begin, at));
+  }
+  std::fill(at, to.end(), 0);
+  encode_journal_block(block, to);
+  return buffer_.part(0, bytes);
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,25 @@
+#include "engine/log/storage/batch_lookup.h"
+
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::engine {
+
+io::Task<std::optional<log::BatchFacts>> find_batch(LogStore& store, Offset offset) {
+  if (offset < store.local_start() || offset >= store.end()) co_return std::nullopt;
+  ReadLimits limits;
+  limits.from = offset;
+  limits.upper = store.end();
+  limits.max_bytes = 1;
+  limits.first = ReadLimits::FirstBatch::whole;
+  const auto read = co_await store.read(limits);
+  if (!read.has_value() || read->slices.empty()) co_return std::nullopt;
+  records::BatchScanner scanner(read->slices.front().view());
+  const auto batch = scanner.next();
+  if (!batch.has_value() || !batch->has_header() || !batch->view().crc_ok()) co_return std::nullopt;
+  const log::BatchFacts facts = log::facts_of(*batch);
+  // No checksum covers the base offset.
+  if (facts.base_offset < 0 || facts.last_offset < offset || facts.last_offset >= limits.upper) co_return std::nullopt;
+  co_return facts;
+}
+
+}  // namespace highwater::engine

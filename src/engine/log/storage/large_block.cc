@@ -1,0 +1,23 @@
+#include "engine/log/storage/large_block.h"
+
+#include <sys/mman.h>
+
+#include <cstddef>
+#include <cstdint>
+
+#include "foundation/base/slice.h"
+#include "io/file.h"
+
+namespace highwater::engine {
+
+Slice allocate_large_block(std::size_t bytes) {
+  if (bytes != large_block_bytes_max) return io::aligned_slice(bytes);
+  // What lies outside the aligned part is never touched, so it takes only address space.
+  const Slice range = Slice::allocate(2 * bytes);
+  const std::size_t beyond = reinterpret_cast<std::uintptr_t>(range.data()) % bytes;
+  Slice block = range.part(bytes - beyond, bytes);
+  (void)::madvise(block.writable().data(), bytes, MADV_HUGEPAGE);
+  return block;
+}
+
+}  // namespace highwater::engine

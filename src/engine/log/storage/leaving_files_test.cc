@@ -1,0 +1,84 @@
+#include "engine/log/storage/leaving_files.h"
+
+#include <doctest/doctest.h>
+
+#include "engine/log/storage/test_store.h"
+
+namespace highwater::engine {
+namespace {
+
+constexpr std::size_t file_bytes = std::size_t{41} << 20;
+constexpr std::uint64_t most_at_once = std::uint64_t{8} << 20;
+
+io::Task<void> make_file(StoreProgram& p, std::string path) {
+  auto made = co_await p.reactor.files().open(path, io::OpenMode::create_new);
+  REQUIRE(made.has_value());
+  std::vector<Slice> bytes;
+  bytes.push_back(Slice::allocate(file_bytes));
+  auto wrote = co_await (*made)->write(0, std::move(bytes));
+  REQUIRE(wrote.has_value());
+}
+
+// The simulator counts a removed file until a power cut cannot bring its name back.
+io::Task<void> settle_names(StoreProgram& p) {
+  auto synced = co_await p.reactor.files().sync_directory("/");
+  REQUIRE(synced.has_value());
+}
+
+io::Task<void> remove_two(StoreProgram& p) {
+  const std::uint64_t before = p.disk.used();
+  co_await make_file(p, "/a.log.deleted");
+  co_await make_file(p, "/b.log.deleted");
+  for (const char* path : {"/a.log.deleted", "/b.log.deleted"}) {
+    auto removed = co_await p.shared.leaving.remove(path);
+    CHECK(removed.has_value());
+    auto again = co_await p.reactor.files().open(path, io::OpenMode::read);
+    CHECK_FALSE(again.has_value());
+  }
+  co_await settle_names(p);
+  std::uint64_t used = p.disk.used();
+  CHECK(used >= before + 2 * file_bytes);
+  while (used > before) {
+    co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_ms(1));
+    const std::uint64_t now = p.disk.used();
+    CHECK(now <= used);
+    CHECK(used - now <= most_at_once);
+    used = now;
+  }
+}
+
+io::Task<void> remove_in_a_hurry(StoreProgram& p) {
+  const std::uint64_t before = p.disk.used();
+  co_await make_file(p, "/a.log.deleted");
+  co_await make_file(p, "/b.log.deleted");
+  auto first = co_await p.shared.leaving.remove("/a.log.deleted");
+  CHECK(first.has_value());
+  p.shared.leaving.hurry();
+  auto second = co_await p.shared.leaving.remove("/b.log.deleted");
+  CHECK(second.has_value());
+  co_await settle_names(p);
+  CHECK(p.disk.used() == before);
+}
+
+io::Task<void> remove_nothing(StoreProgram& p) {
+  auto removed = co_await p.shared.leaving.remove("/none.log.deleted");
+  CHECK(removed.error() == io::IoError::not_found);
+}
+
+TEST_CASE("large files lose their names at once and their blocks little by little") {
+  Box box;
+  run(box.machine, remove_two);
+}
+
+TEST_CASE("after hurry() the space of removed files is free at once") {
+  Box box;
+  run(box.machine, remove_in_a_hurry);
+}
+
+TEST_CASE("removing a file that does not exist fails with not_found") {
+  Box box;
+  run(box.machine, remove_nothing);
+}
+
+}  // namespace
+}  // namespace highwater::engine

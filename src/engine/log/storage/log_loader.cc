@@ -1,0 +1,754 @@
+#include "engine/log/storage/log_loader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "engine/log/storage/checkpoint_text.h"
+#include "engine/log/storage/file_names.h"
+#include "engine/log/storage/producer_rebuild.h"
+#include "engine/log/storage/segment_scanner.h"
+#include "foundation/base/planted.h"
+#include "machines/log/offset_jump.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+
+namespace {
+
+constexpr std::size_t epoch_file_bytes_max = std::size_t{64} << 20;
+constexpr int bad_block_reads = 8;
+
+bool is_index(std::string_view kind) {
+  return kind == suffix::index || kind == suffix::time_index || kind == suffix::txn_index;
+}
+bool is_of_segment(std::string_view kind) { return kind == suffix::log || is_index(kind); }
+
+// "00000000000000000005.log.swap" takes the place of a segment's file. Whatever else ends so is nobody's: it stays, and
+// names nothing that would have to go.
+bool is_swap(std::string_view kind) {
+  return kind.ends_with(suffix::swap) && is_of_segment(kind.substr(0, kind.size() - suffix::swap.size()));
+}
+
+// Whether a batch of the segment jumps over the recovery point.
+io::Task<io::IoResult<bool>> has_jump(io::Reactor& reactor, Segment& segment, log::FlushedLog flushed) {
+  SegmentScanner scanner(reactor, segment.log, 0, segment.written);
+  for (Offset end = segment.base; end < flushed.recovery_point;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value() || !*more) co_return more;
+    while (const auto batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      if (facts.base_offset < end || facts.last_offset < facts.base_offset || facts.last_offset == INT64_MAX) continue;
+      if (log::jumps_over(flushed, facts, end)) co_return true;
+      end = facts.last_offset + 1;
+    }
+  }
+  co_return false;
+}
+
+struct BadBlock {
+  std::uint64_t position = 0;
+  Offset first_lost = 0;
+};
+
+// The first block of the segment that cannot be read, unless the error is transient.
+io::Task<std::optional<BadBlock>> find_bad_block(io::Reactor& reactor, Segment& segment) {
+  std::optional<std::uint64_t> position;
+  {
+    auto file = co_await segment.log.use();
+    if (!file.has_value()) co_return std::nullopt;
+    const auto size = co_await (*file)->size();
+    if (!size.has_value()) co_return std::nullopt;
+    for (std::uint64_t at = 0; at < *size && !position.has_value(); at += SegmentScanner::window_bytes) {
+      const std::size_t length = std::min<std::uint64_t>(SegmentScanner::window_bytes, *size - at);
+      const auto read = co_await read_around_errors(**file, at, length);
+      if (!read.has_value()) co_return std::nullopt;
+      position = read->first_unreadable;
+    }
+    for (int i = 0; i < bad_block_reads && position.has_value(); ++i) {
+      const auto again = co_await (*file)->read(*position, 1);
+      if (again.has_value()) co_return std::nullopt;
+    }
+  }
+  if (!position.has_value()) co_return std::nullopt;
+  BadBlock block{*position, segment.base};
+  SegmentScanner scanner(reactor, segment.log, 0, block.position);
+  for (;;) {
+    const auto more = co_await scanner.load();
+    if (!more.value_or(false)) co_return block;
+    while (const auto batch = scanner.next()) {
+      if (!is_sound_within(*batch, block.first_lost, INT64_MAX - 1)) co_return block;
+      block.first_lost = log::facts_of(*batch).last_offset + 1;
+    }
+  }
+}
+
+bool contradicts(const log::BatchFacts& batch, const log::Admission& log) {
+  return batch.magic == records::current_magic && batch.leader_epoch >= 0 && batch.last_offset >= log.log_start() &&
+         log.epochs().epoch_at(batch.last_offset) != batch.leader_epoch;
+}
+
+// Neither the epoch of a batch nor the epoch cache has a checksum. The last two batches together outvote the cache.
+io::Task<bool> outvotes_epochs(io::Reactor& reactor, Segment& segment, const log::Admission& log) {
+  SegmentScanner scanner(reactor, segment.log, 0, segment.written, SegmentScanner::window_bytes,
+                         SegmentScanner::Reader::checker);
+  std::size_t votes = 0;
+  for (;;) {
+    const auto more = co_await scanner.load();
+    if (!more.value_or(false)) co_return votes >= 2 && scanner.position() == segment.written;
+    while (const auto batch = scanner.next()) {
+      const bool is_vote = is_sound_within(*batch, segment.base, INT64_MAX) && contradicts(log::facts_of(*batch), log);
+      votes = is_vote ? votes + 1 : 0;
+    }
+  }
+}
+
+}  // namespace
+
+Failure LogLoader::broken(const std::string& path, IoError error) {
+  const bool passes = error == IoError::no_space || error == IoError::too_many_files;
+  cause_ = passes ? OpenFailure::Cause::no_room : OpenFailure::Cause::doubt;
+  return {fmt::format("{}: {}", path, io::io_error_text(error))};
+}
+
+Failure LogLoader::damaged(std::string text) {
+  cause_ = OpenFailure::Cause::damage;
+  return {std::move(text)};
+}
+
+// `end` is the first offset that is lost.
+Failure LogLoader::damaged(const Segment& segment, Offset end, std::string text) {
+  damaged_segment_ = segment.base;
+  known_end_ = end + 1;
+  return damaged(std::move(text));
+}
+
+bool LogLoader::finds_losses() const { return plan_.finds_losses && !HW_PLANTED("damage_taken_for_torn_write"); }
+
+Offset LogLoader::synced_offset() const {
+  const bool counts = finds_losses() && (plan_.was_closed_cleanly || syncs_each_write());
+  return std::max(plan_.recovery_point, counts ? plan_.high_watermark : 0);
+}
+
+bool LogLoader::lost_below_recovery_point(Offset end) const {
+  return std::max({end, plan_.log_start, plan_.covered}) < plan_.recovery_point;
+}
+
+bool LogLoader::lost_below_synced_offset(Offset end) const {
+  return std::max({end, plan_.log_start, plan_.covered}) < synced_offset();
+}
+
+Failure LogLoader::ends_too_early(const Segment* segment, Offset end) {
+  std::string text = fmt::format("{} ends at offset {}, although everything below {} was flushed; nothing was changed",
+                                 segment != nullptr ? segment->log.path() : store_.directory_, end, synced_offset());
+  return segment != nullptr ? damaged(*segment, end, std::move(text)) : damaged(std::move(text));
+}
+
+io::Task<Result<OpenReport, OpenFailure>> LogStore::open(OpenPlan plan) {
+  LogLoader loader(*this, plan);
+  auto report = co_await loader.open();
+  if (report.has_value()) {
+    state_ = State::ready;
+  } else {
+    state_ = State::fenced;
+  }
+  co_return report;
+}
+
+io::Task<Result<OpenReport, OpenFailure>> LogLoader::open() {
+  const OpenPlan given = plan_;
+  for (;;) {
+    auto report = co_await load();
+    if (!is_overlong() && report.has_value()) co_return *report;
+    // A bad block damages one log, which a peer can repair. As doubt it would fail the directory at every start.
+    const bool may_be_bad_block = !is_overlong() && finds_losses() && cause_ == OpenFailure::Cause::doubt;
+    for (std::size_t i = may_be_bad_block ? store_.segments_.size() : 0; i-- > 0;) {
+      Segment& segment = *store_.segments_[i];
+      // The rebuild of the producers reads several segments, and its failure names only the folder.
+      const std::string_view text = report.error().text;
+      if (!text.starts_with(segment.log.path()) && !text.starts_with(store_.directory_ + ":")) continue;
+      const auto block = co_await find_bad_block(store_.reactor_, segment);
+      if (!block.has_value()) continue;
+      report = std::unexpected(
+          damaged(segment, block->first_lost,
+                  fmt::format("{} is damaged at byte {} (read error), where offset {} should be; nothing was cut",
+                              segment.log.path(), block->position, block->first_lost)));
+      break;
+    }
+    if (!is_overlong())
+      co_return std::unexpected(
+          OpenFailure{std::move(report.error()), cause_, damaged_segment_, std::max(known_end_, synced_offset())});
+    auto done = co_await split();
+    if (!done.has_value()) co_return std::unexpected(OpenFailure{std::move(done.error()), cause_});
+    store_.segments_.clear();
+    report_ = {};
+    plan_ = given;
+  }
+}
+
+io::Task<Result<OpenReport>> LogLoader::load() {
+  OpenFiles& files = store_.shared_.files;
+  auto listed = co_await files.list(store_.directory_);
+  if (!listed.has_value() && listed.error() == IoError::not_found) {
+    auto made = co_await make_directory();
+    if (!made.has_value()) co_return std::unexpected(broken(store_.directory_, made.error()));
+    listed = std::vector<io::DirectoryEntry>{};
+  }
+  if (!listed.has_value()) co_return std::unexpected(broken(store_.directory_, listed.error()));
+  auto cleaned = co_await clean_up(std::move(*listed));
+  if (!cleaned.has_value()) co_return std::unexpected(cleaned.error());
+
+  auto again = co_await files.list(store_.directory_);
+  if (!again.has_value()) co_return std::unexpected(broken(store_.directory_, again.error()));
+  std::vector<Offset> bases;
+  for (const io::DirectoryEntry& entry : *again) {
+    const auto name = parse_offset_file_name(entry.name);
+    if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
+    if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
+    if (entry.name == local_start_name) store_.has_local_start_file_ = true;
+  }
+  if (store_.has_local_start_file_) {
+    auto loaded = co_await load_local_start(bases);
+    if (!loaded.has_value()) co_return std::unexpected(loaded.error());
+  }
+  if (bases.empty()) {
+    auto made = co_await make_new();
+    if (!made.has_value()) co_return std::unexpected(made.error());
+    co_return report_;
+  }
+  auto opened = co_await open_segments(std::move(bases));
+  if (opened.has_value()) opened = co_await find_overlong();
+  if (!opened.has_value()) co_return std::unexpected(opened.error());
+  if (is_overlong()) co_return report_;
+  auto started = co_await load_start();
+  if (!started.has_value()) co_return std::unexpected(started.error());
+  const Offset log_start = store_.start();
+
+  Result<Offset> end = plan_.log_start;
+  if (plan_.was_closed_cleanly) {
+    end = co_await load_cleanly();
+  } else {
+    end = co_await recover();
+    if (end.has_value() && !is_overlong()) end = co_await drop_empty_segments(*end);
+  }
+  if (!end.has_value()) co_return std::unexpected(end.error());
+  if (is_overlong()) co_return report_;
+  if (*end < std::max(log_start, store_.local_floor_)) {
+    end = co_await restart_above_end(log_start, *end);
+    if (!end.has_value()) co_return std::unexpected(end.error());
+    co_return report_;
+  }
+  if (plan_.was_closed_cleanly) {
+    log::EpochCache known = store_.admission_.epochs();
+    store_.admission_ = log::Admission(log_start, *end);
+    store_.admission_.mutable_epochs() = std::move(known);
+    auto producers = co_await store_.rebuild_producers();
+    if (!producers.has_value()) co_return std::unexpected(broken(store_.directory_, producers.error()));
+  } else if (store_.admission_.advance_start(log_start)) {
+    store_.epochs_dirty_ = true;
+  }
+  co_await fit_epochs(log_start, *end);
+  store_.written_end_ = store_.durable_end_ = *end;
+  store_.files_begin_ = store_.segments_.front()->base;
+  store_.tail_.written_up_to(*end);
+  co_return report_;
+}
+
+// The segments that held the start are gone from the disk; Kafka begins anew where the log is said to start.
+io::Task<Result<Offset>> LogLoader::restart_above_end(Offset log_start, Offset end) {
+  RemoteHistory history{log_start, std::max(log_start, store_.local_floor_)};
+  if (local_start_.has_value()) history.epochs = local_start_->epochs;
+  store_.logger_.warn("The log {} ends at {}, below its start {}: it begins anew there", store_.directory_, end,
+                      history.end);
+  store_.state_ = LogStore::State::ready;
+  auto restarted = co_await store_.restart_at(std::move(history));
+  if (!restarted.has_value()) co_return failure(fmt::format("{} cannot begin anew", store_.directory_));
+  co_return store_.end();
+}
+
+io::Task<Result<void>> LogLoader::load_start() {
+  store_.admission_ = log::Admission(store_.segments_.front()->base, store_.segments_.front()->base);
+  auto loaded = co_await load_epochs();
+  if (!loaded.has_value()) co_return loaded;
+  log::EpochCache epochs = store_.admission_.epochs();
+  std::optional<Offset> by_epochs;
+  if (store_.epochs_on_disk_ && epochs.earliest().has_value()) by_epochs = epochs.earliest()->start_offset;
+  choose_start(by_epochs);
+  Offset log_start = separate_starts();
+  if (local_start_.has_value()) loaded = co_await remove_uploaded();
+  if (loaded.has_value()) loaded = co_await restore_first_segment(by_epochs);
+  const Offset local_start = std::max(plan_.log_start, store_.segments_.front()->base);
+  if (!store_.is_tiered()) log_start = local_start;
+  store_.local_floor_ = log_start < local_start ? local_start : 0;
+  store_.admission_ = log::Admission(log_start, log_start);
+  store_.admission_.mutable_epochs() = std::move(epochs);
+  co_return loaded;
+}
+
+// Followers delete what lies below their leader's start, so Kafka's checkpoint, which has no checksum, does not decide
+// alone. Ours is outdated after another program has used the directory. The median of three outvotes any one of them.
+void LogLoader::choose_start(std::optional<Offset> by_epochs) {
+  if (plan_.protected_start == no_offset) return;
+  const Offset first = store_.segments_.front()->base;
+  const Offset checkpointed = plan_.log_start;
+  const auto [low, high] = std::minmax(checkpointed, plan_.protected_start);
+  plan_.log_start = std::clamp(by_epochs.value_or(plan_.protected_start), low, high);
+  if (std::max(plan_.log_start, first) != std::max(checkpointed, first))
+    store_.logger_.warn("{} starts at offset {}, although {} says {}; that entry is damaged or outdated",
+                        store_.directory_, std::max(plan_.log_start, first), log_start_checkpoint_name, checkpointed);
+}
+
+// Without its first segment the log would start later, and followers would delete those records too. An empty segment
+// keeps the start, and is repaired like any other that ends too early. After a crash the checkpoints may lag behind the
+// deletion of segments, so then only indexes that were left behind show the loss.
+io::Task<Result<void>> LogLoader::restore_first_segment(std::optional<Offset> by_epochs) {
+  const Offset first = store_.segments_.front()->base;
+  const Offset start = std::max(plan_.log_start, by_epochs.value_or(0));
+  std::optional<Offset> base;
+  for (const std::string& orphan : first_orphans_) {
+    const Offset offset = parse_offset_file_name(orphan)->offset;
+    if (!base.has_value() || offset <= start) base = offset;
+  }
+  const bool is_start_known =
+      store_.is_tiered() ? local_start_.has_value() : by_epochs.has_value() && plan_.protected_start != no_offset;
+  const bool is_start_exact = plan_.was_closed_cleanly && is_start_known;
+  if (!base.has_value() && is_start_exact && !is_compacted()) base = start;
+  if (plan_.finds_losses && base.has_value() && start < first) {
+    const std::string path = join_path(store_.directory_, offset_file_name(*base, suffix::log));
+    store_.logger_.error("{} is missing, with offsets {} to {}; an empty segment takes its place until it is repaired",
+                         path, std::max(*base, start), first - 1);
+    auto created = co_await store_.shared_.files.replace_file(path, Slice());
+    if (!created.has_value()) co_return std::unexpected(broken(path, created.error()));
+    std::vector<Offset> bases{*base};
+    for (const auto& segment : store_.segments_) bases.push_back(segment->base);
+    store_.segments_.clear();
+    auto opened = co_await open_segments(std::move(bases));
+    if (!opened.has_value()) co_return opened;
+  }
+  for (const std::string& orphan : std::exchange(first_orphans_, {})) {
+    auto removed = co_await remove(join_path(store_.directory_, orphan));
+    if (!removed.has_value()) co_return removed;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
+  log::EpochCache& known = store_.admission_.mutable_epochs();
+  // Ours have a checksum, and no batch could bring them back.
+  if (local_start_.has_value() && start < local_start_->local_start && !local_start_->epochs.entries().empty()) {
+    known = join_epochs(local_start_->epochs, local_start_->local_start, known);
+    store_.epochs_dirty_ = true;
+  }
+  const bool beyond = known.truncate_from_end(end);
+  const bool below = known.truncate_from_start(start);
+  if (beyond || below) store_.epochs_dirty_ = true;
+  if (local_start_.has_value() && !store_.is_tiered() && local_start_->log_start < local_start_->local_start) {
+    store_.logger_.info("{} starts at its local start {}, because remote storage was disabled", store_.directory_,
+                        start);
+    TieredLog tiered(store_);
+    (void)co_await tiered.save();
+  }
+  if (!epochs_are_new_) co_return;
+  // Should it not be written, the log knows it at the next start too.
+  auto saved = co_await store_.save_epochs();
+  static_cast<void>(saved);
+}
+
+// A log whose name a power cut takes away was never there, whatever was synced inside.
+io::Task<io::IoStatus> LogLoader::make_directory() {
+  OpenFiles& files = store_.shared_.files;
+  auto made = co_await files.file_system().make_directories(store_.directory_);
+  if (!made.has_value()) co_return made;
+  const std::size_t slash = store_.directory_.rfind('/');
+  std::string parent = slash == 0 || slash == std::string::npos ? "/" : store_.directory_.substr(0, slash);
+  if (slash == std::string::npos) parent = ".";
+  auto synced = co_await files.sync_directory(std::move(parent));
+  co_return synced;
+}
+
+io::Task<Result<void>> LogLoader::make_new() {
+  if (plan_.protected_start != no_offset) plan_.log_start = plan_.protected_start;
+  if (lost_below_synced_offset(plan_.log_start)) co_return std::unexpected(ends_too_early(nullptr, plan_.log_start));
+  store_.admission_ = log::Admission(plan_.log_start, plan_.log_start);
+  store_.written_end_ = store_.durable_end_ = plan_.log_start;
+  store_.add_segment(plan_.log_start);
+  store_.files_begin_ = plan_.log_start;
+  auto begun = co_await store_.begin_segment(*store_.segments_.back());
+  if (!begun.has_value()) co_return std::unexpected(broken(store_.directory_, begun.error()));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogLoader::remove(std::string path) {
+  auto removed = co_await store_.shared_.files.file_system().remove(path);
+  if (removed.has_value() || removed.error() == IoError::not_found) co_return Result<void>{};
+  co_return std::unexpected(broken(path, removed.error()));
+}
+
+// .deleted: on their way out. .cleaned: a compaction that was not finished. .swap: one that was, not yet in place;
+// those at or above the first .cleaned belong to an unfinished split (KAFKA-6264).
+io::Task<Result<void>> LogLoader::clean_up(std::vector<io::DirectoryEntry> entries) {
+  Offset first_cleaned = INT64_MAX;
+  std::vector<std::string> swaps;
+  std::vector<std::string> others;
+  std::vector<std::string> doomed;
+  std::set<Offset> logs;
+  for (const io::DirectoryEntry& entry : entries) {
+    if (entry.is_directory || entry.name == extents_name || entry.name == local_start_name) continue;
+    const auto name = parse_offset_file_name(entry.name);
+    if (entry.name.ends_with(suffix::deleted)) {
+      if (!entry.name.ends_with(".checkpoint.deleted")) doomed.push_back(entry.name);
+    } else if (entry.name.ends_with(suffix::cleaned)) {
+      if (name.has_value()) first_cleaned = std::min(first_cleaned, name->offset);
+      doomed.push_back(entry.name);
+    } else if (name.has_value() && is_swap(name->suffix)) {
+      swaps.push_back(entry.name);
+    } else if (name.has_value() && is_of_segment(name->suffix)) {
+      others.push_back(entry.name);
+      if (name->suffix == suffix::log) logs.insert(name->offset);
+    }
+  }
+  std::vector<std::string> unfinished;
+  std::erase_if(swaps, [&](const std::string& swap) {
+    if (parse_offset_file_name(swap)->offset < first_cleaned) return false;
+    unfinished.push_back(swap);
+    return true;
+  });
+  for (const std::string& name : unfinished) {
+    auto removed = co_await remove(join_path(store_.directory_, name));
+    if (!removed.has_value()) co_return removed;
+  }
+  if (!unfinished.empty()) {
+    // A .swap without a .cleaned beside it counts as finished. So these must be gone from the disk before a .cleaned
+    // goes.
+    auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
+    if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+  }
+  if (swaps.empty()) {
+    const std::set<std::string> leaving(doomed.begin(), doomed.end());
+    first_orphans_.clear();
+    for (const std::string& other : others) {
+      const auto name = parse_offset_file_name(other);
+      if (!is_index(name->suffix) || logs.contains(name->offset)) continue;
+      const bool is_deleted = leaving.contains(offset_file_name(name->offset, suffix::log).append(suffix::deleted));
+      const bool is_first = !logs.empty() && name->offset < *logs.begin();
+      (is_first && !is_deleted ? first_orphans_ : doomed).push_back(other);
+    }
+    // The indexes go before the `.deleted` files that explain them.
+    std::ranges::reverse(doomed);
+  }
+  for (const std::string& name : doomed) {
+    auto removed = co_await remove(join_path(store_.directory_, name));
+    if (!removed.has_value()) co_return removed;
+  }
+  if (swaps.empty()) co_return Result<void>{};
+  auto finished = co_await finish_swaps(std::move(swaps), std::move(others));
+  co_return finished;
+}
+
+// Removes the segments that the .swap files replace, then renames the .swap files. When several of them replace one
+// segment, an interrupted start may have renamed some already, and those must stay. So a segment is removed only if its
+// base offset lies within one of the .swap files that are left.
+io::Task<Result<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, std::vector<std::string> others) {
+  OpenFiles& files = store_.shared_.files;
+  std::vector<std::pair<Offset, Offset>> replaced;
+  for (const std::string& swap : swaps) {
+    const auto name = parse_offset_file_name(swap);
+    if (!name->suffix.starts_with(suffix::log)) continue;
+    const std::string path = join_path(store_.directory_, swap);
+    PooledFile file(store_.shared_.files, path);
+    std::uint64_t size = 0;
+    {
+      auto use = co_await file.use();
+      if (!use.has_value()) co_return std::unexpected(broken(path, use.error()));
+      auto told = co_await (*use)->size();
+      if (!told.has_value()) co_return std::unexpected(broken(path, told.error()));
+      size = *told;
+    }
+    auto& [first, past] = replaced.emplace_back(name->offset, name->offset + 1);  // it may be empty
+    SegmentScanner scanner(store_.reactor_, file, 0, size);
+    for (;;) {
+      auto more = co_await scanner.load();
+      if (!more.has_value()) co_return std::unexpected(broken(path, more.error()));
+      if (!*more) break;
+      // A damaged batch, which a split takes along, may name any offset: what lies there is not replaced.
+      while (const auto batch = scanner.next())
+        if (damage_of_bytes(*batch) == nullptr) past = std::max(past, log::facts_of(*batch).last_offset + 1);
+    }
+  }
+  for (const std::string& other : others) {
+    const auto name = parse_offset_file_name(other);
+    const bool is_replaced = std::ranges::any_of(
+        replaced, [&name](const auto& one) { return name->offset >= one.first && name->offset < one.second; });
+    if (!is_replaced || HW_PLANTED("exchange_half_finished")) continue;
+    auto removed = co_await remove(join_path(store_.directory_, other));
+    if (!removed.has_value()) co_return removed;
+  }
+  // Two segments with the same offsets would be damage, whichever names a power cut leaves.
+  auto removed_durably = co_await files.sync_directory(store_.directory_);
+  if (!removed_durably.has_value()) co_return std::unexpected(broken(store_.directory_, removed_durably.error()));
+  // Logs first: after a crash, an index that was renamed before its log would be taken for an index of the replaced
+  // segment.
+  const auto indexes = std::ranges::partition(
+      swaps, [](const std::string& swap) { return parse_offset_file_name(swap)->suffix.starts_with(suffix::log); });
+  for (const std::span<const std::string> names : {std::span<const std::string>(swaps.begin(), indexes.begin()),
+                                                   std::span<const std::string>(indexes.begin(), indexes.end())}) {
+    for (const std::string& swap : names) {
+      const std::string from = join_path(store_.directory_, swap);
+      auto renamed = co_await files.file_system().rename(from, from.substr(0, from.size() - suffix::swap.size()));
+      if (!renamed.has_value()) co_return std::unexpected(broken(from, renamed.error()));
+    }
+    auto synced = co_await files.sync_directory(store_.directory_);
+    if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogLoader::open_segments(std::vector<Offset> bases) {
+  std::ranges::sort(bases);
+  for (const Offset base : bases) {
+    store_.add_segment(base);
+    Segment& segment = *store_.segments_.back();
+    auto file = co_await segment.log.use();
+    if (!file.has_value()) co_return std::unexpected(broken(segment.log.path(), file.error()));
+    auto size = co_await (*file)->size();
+    if (!size.has_value()) co_return std::unexpected(broken(segment.log.path(), size.error()));
+    segment.on_disk = true;
+    segment.size = segment.written = segment.synced = *size;
+    segment.largest_is_counted = false;
+  }
+  for (std::size_t i = 0; i + 1 < store_.segments_.size(); ++i) {
+    store_.segments_[i]->sealed = true;
+    store_.segments_[i]->forget_indexes();
+  }
+  co_return Result<void>{};
+}
+
+// Replicas find with it where they part, and the log knows all of it but epochs without a record: a file that is
+// damaged or gone is made anew. (Apache Kafka takes the whole directory away, and an empty file for one without
+// epochs.)
+io::Task<Result<void>> LogLoader::load_epochs() {
+  const std::string path = join_path(store_.directory_, epoch_checkpoint_name);
+  auto text = co_await store_.shared_.files.read_file(path, epoch_file_bytes_max);
+  const bool is_missing = !text.has_value() && text.error() == IoError::not_found;
+  const bool is_too_long = !text.has_value() && text.error() == IoError::other;
+  if (!text.has_value() && !is_missing && !is_too_long) co_return std::unexpected(broken(path, text.error()));
+  Result<log::EpochCache> epochs = failure("it is missing");
+  if (is_too_long) epochs = failure(fmt::format("it is longer than {} bytes, or no file", epoch_file_bytes_max));
+  if (text.has_value()) epochs = log::EpochCache::from_checkpoint_text(as_text(text->view()));
+  if (epochs.has_value()) {
+    store_.admission_.mutable_epochs() = std::move(*epochs);
+    store_.epochs_on_disk_ = true;
+    co_return Result<void>{};
+  }
+  store_.epochs_dirty_ = true;
+  // A log that was killed in its first segment never had one, and recovery reads all of it. Of an empty log there is
+  // nothing to tell.
+  const bool is_young = is_missing && !plan_.was_closed_cleanly && store_.segments_.size() == 1;
+  if (is_young || store_.segments_.front()->size == 0) co_return Result<void>{};
+  store_.logger_.warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
+  epochs_are_new_ = true;
+  for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
+    auto read = co_await read_epochs(i);
+    if (!read.has_value()) co_return read;
+  }
+  co_return Result<void>{};
+}
+
+// Epochs only rise: a segment that begins in the epoch in which the next one begins is not read to its end. What is
+// behind a damaged batch does not count.
+io::Task<Result<void>> LogLoader::read_epochs(std::size_t number) {
+  Segment& segment = *store_.segments_[number];
+  auto first = co_await first_batch(segment, 0, segment.base);
+  if (!first.has_value()) co_return std::unexpected(first.error());
+  log::EpochCache& epochs = store_.admission_.mutable_epochs();
+  const auto note = [&epochs](const log::BatchFacts& batch) {
+    if (batch.magic == records::current_magic && batch.leader_epoch >= 0 &&
+        (!epochs.latest().has_value() || batch.leader_epoch > epochs.latest()->epoch))
+      epochs.assign(batch.leader_epoch, batch.base_offset);
+  };
+  if (!first->has_value()) co_return Result<void>{};
+  note(**first);
+  if (number + 1 < store_.segments_.size()) {
+    Segment& next = *store_.segments_[number + 1];
+    auto follower = co_await first_batch(next, 0, next.base);
+    if (!follower.has_value()) co_return std::unexpected(follower.error());
+    if (follower->has_value() && (*follower)->leader_epoch == (*first)->leader_epoch) co_return Result<void>{};
+  }
+  Offset end = segment.base;
+  SegmentScanner scanner(store_.reactor_, segment.log, 0, segment.written);
+  for (;;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
+    if (!*more) co_return Result<void>{};
+    while (const auto batch = scanner.next()) {
+      if (damage_of(*batch, segment, end) != nullptr) co_return Result<void>{};
+      const log::BatchFacts facts = log::facts_of(*batch);
+      note(facts);
+      end = facts.last_offset + 1;
+    }
+  }
+}
+
+// Of that many segments from the first on.
+io::Task<Result<void>> LogLoader::load_aborted(std::size_t segments) {
+  for (std::size_t i = 0; i < segments; ++i) {
+    Segment& segment = *store_.segments_[i];
+    const std::string path = segment.path(suffix::txn_index);
+    auto content = co_await store_.shared_.files.read_file(path, txn_index_bytes_max);
+    if (!content.has_value() && content.error() == IoError::not_found) continue;
+    if (!content.has_value()) co_return std::unexpected(broken(path, content.error()));
+    segment.aborted_on_disk = true;
+    const bool good = segment.aborted.decode(content->view());
+    if (good && std::ranges::none_of(segment.aborted.entries(),
+                                     [&segment](const AbortedTxn& txn) { return txn.last_offset < segment.base; }))
+      continue;
+    store_.logger_.warn("{} is no index of aborted transactions of this segment; making it anew", path);
+    auto rebuilt = co_await rebuild_aborted(i);
+    if (!rebuilt.has_value()) co_return rebuilt;
+  }
+  co_return Result<void>{};
+}
+
+// Also below the recovery point, where nothing of the log itself changes.
+io::Task<Result<void>> LogLoader::rebuild_aborted(std::size_t number) {
+  auto& segments = store_.segments_;
+  Segment& segment = *segments[number];
+  segment.aborted.clear();
+  log::Admission scratch(std::min(store_.admission_.log_start(), segment.base), segment.base);
+  ProducerRebuild::Deps deps{store_.reactor_, store_.shared_.files, store_.logger_};
+  ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
+  auto producers = co_await rebuild.run(scratch, segments, segment.base);
+  if (!producers.has_value()) co_return std::unexpected(broken(store_.directory_, producers.error()));
+  SegmentScanner scanner(store_.reactor_, segment.log, 0, segment.written);
+  for (;;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
+    if (!*more) break;
+    while (const auto batch = scanner.next()) note_aborted(segment, scratch.apply(log::facts_of(*batch)));
+  }
+  const std::string path = segment.path(suffix::txn_index);
+  auto saved = co_await store_.shared_.files.replace_file(path, Slice::copy_of(segment.aborted.encode()));
+  if (!saved.has_value()) co_return std::unexpected(broken(path, saved.error()));
+  co_return Result<void>{};
+}
+
+io::Task<Result<Offset>> LogLoader::load_cleanly() {
+  auto aborted = co_await load_aborted(store_.segments_.size());
+  if (!aborted.has_value()) co_return std::unexpected(aborted.error());
+  Segment& active = *store_.segments_.back();
+  active.forget_indexes();
+  auto loaded = co_await store_.load_indexes(active);
+  if (loaded.has_value()) {
+    auto fits = co_await indexes_fit(active);
+    if (!fits.has_value()) co_return std::unexpected(fits.error());
+    if (!*fits) loaded = co_await store_.rebuild_indexes(active);
+  }
+  if (!loaded.has_value()) co_return std::unexpected(broken(active.log.path(), loaded.error()));
+  active.largest = active.times.last();
+  Offset end = active.base;
+  auto read = co_await read_to_end(active, end);
+  if (!read.has_value()) co_return std::unexpected(read.error());
+  active.largest_is_counted = true;
+  if (lost_below_synced_offset(end)) co_return std::unexpected(ends_too_early(&active, end));
+  if (end > plan_.recovery_point) {  // unusual after a clean stop
+    const log::FlushedLog flushed{plan_.recovery_point, is_compacted()};
+    auto jumps = co_await has_jump(store_.reactor_, active, flushed);
+    if (!jumps.has_value()) co_return std::unexpected(broken(active.log.path(), jumps.error()));
+    if (*jumps)
+      co_return std::unexpected(damaged(active, active.base,
+                                        fmt::format("{} is damaged: its offsets skip {}, where the log was closed",
+                                                    active.log.path(), plan_.recovery_point)));
+  }
+  if (end - 1 - active.base > log::relative_offset_max) {
+    auto pieces = co_await plan_pieces(active, INT64_MAX);
+    if (!pieces.has_value()) co_return std::unexpected(pieces.error());
+    pieces_ = std::move(*pieces);
+  }
+  co_return end;
+}
+
+// Entries that rise say nothing of what is in the log: there must be a batch where the last one points, and one that
+// holds the largest timestamp. An old Kafka names a later offset than the batch's own when it appended several at once.
+io::Task<Result<bool>> LogLoader::indexes_fit(Segment& segment) {
+  const OffsetPosition last = segment.offsets.last();
+  if (last.position != 0) {
+    auto batch = co_await first_batch(segment, last.position, segment.base);
+    if (!batch.has_value()) co_return std::unexpected(batch.error());
+    if (!batch->has_value() || (*batch)->last_offset > last.offset) co_return false;
+  }
+  if (segment.times.size() == 0) co_return true;
+  const TimestampOffset newest = segment.times.last();
+  auto batch = co_await first_batch(segment, segment.offsets.lookup(newest.offset).position, newest.offset);
+  if (!batch.has_value()) co_return std::unexpected(batch.error());
+  if (!batch->has_value()) co_return false;
+  // Of a wrapper of magic 1 only the last offset is known, and an old Kafka names the inner one.
+  const bool begins_there = (*batch)->magic < records::current_magic || (*batch)->base_offset <= newest.offset;
+  co_return begins_there && (*batch)->max_timestamp == newest.timestamp;
+}
+
+// The first batch from `position` on that does not end below `offset`; nothing when what is there is none.
+io::Task<Result<std::optional<log::BatchFacts>>> LogLoader::first_batch(Segment& segment, std::uint64_t position,
+                                                                        Offset offset) {
+  SegmentScanner scanner(store_.reactor_, segment.log, position, segment.written);
+  for (;;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
+    if (!*more) co_return std::optional<log::BatchFacts>{};
+    while (const auto batch = scanner.next()) {
+      if (damage_of(*batch, segment, segment.base) != nullptr) co_return std::optional<log::BatchFacts>{};
+      const log::BatchFacts facts = log::facts_of(*batch);
+      if (facts.last_offset >= offset) co_return std::optional<log::BatchFacts>{facts};
+    }
+  }
+}
+
+// The active segment of a cleanly closed log: its end, and what its last batches add to the index.
+io::Task<Result<void>> LogLoader::read_to_end(Segment& segment, Offset& end) {
+  const OffsetPosition last = segment.offsets.last();
+  SegmentScanner scanner(store_.reactor_, segment.log, last.position, segment.written);
+  segment.size = last.position;
+  segment.resume_index();
+  bool doubts_epochs = false;
+  for (;;) {
+    auto more = co_await scanner.load();
+    if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
+    if (!*more) break;
+    while (const auto batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      segment.note(facts, store_.segment_rules());
+      end = facts.last_offset + 1;
+      doubts_epochs = contradicts(facts, store_.admission_);
+    }
+  }
+  if (scanner.end() != records::ScanEnd::clean)
+    co_return std::unexpected(
+        damaged(segment, segment.base,
+                fmt::format("{}: damaged at byte {}, although the log was closed cleanly at offset {}",
+                            segment.log.path(), scanner.position(), synced_offset())));
+  // A leader with an outdated cache would tell its followers to drop committed records.
+  bool is_outvoted = false;
+  if (doubts_epochs && finds_losses())
+    is_outvoted = co_await outvotes_epochs(store_.reactor_, segment, store_.admission_);
+  if (is_outvoted) {
+    store_.logger_.warn("{} disagrees with the last batches of the log; making it anew from the log",
+                        join_path(store_.directory_, epoch_checkpoint_name));
+    store_.admission_.mutable_epochs() = log::EpochCache();
+    store_.epochs_dirty_ = epochs_are_new_ = true;
+    for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
+      auto read = co_await read_epochs(i);
+      if (!read.has_value()) co_return read;
+    }
+  }
+  if (last.position == 0) co_return Result<void>{};
+  SegmentScanner first(store_.reactor_, segment.log, 0, segment.written);
+  auto more = co_await first.load();
+  if (!more.has_value()) co_return std::unexpected(broken(segment.log.path(), more.error()));
+  if (const auto batch = first.next()) segment.first_timestamp = log::facts_of(*batch).max_timestamp;
+  co_return Result<void>{};
+}
+
+}  // namespace highwater::engine

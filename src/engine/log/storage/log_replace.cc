@@ -1,0 +1,196 @@
+// One segment takes the place of several. The steps and names are those of LocalLog.replaceSegments, so that either
+// server finishes or undoes what the other left (log_loader.cc):
+//
+//   .cleaned ─► .swap ─► the old files get .deleted ─► the new ones lose .swap
+//   a start undoes it │ a start finishes it
+//
+// In memory the new segment serves from the moment when a start would finish the exchange. It is read through the file
+// that is open already, whatever its name is; the old files keep theirs until nobody reads them any more.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/log/storage/file_names.h"
+#include "engine/log/storage/log_store.h"
+#include "foundation/base/planted.h"
+#include "protocol/records/legacy.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+using io::IoStatus;
+
+namespace {
+
+constexpr Duration readers_pause = Duration::from_ms(1);
+
+std::string with(std::string path, std::string_view ending) {
+  path.append(ending);
+  return path;
+}
+
+}  // namespace
+
+// -- what may be compacted --------------------------------------------------------------------------------------------
+
+// Want of space may take back a segment whose file is not there yet, and open the one before it again.
+io::Task<std::optional<LogStore::Closed>> LogStore::find_closed(log::CompactionRules rules, Offset from) {
+  Closed closed;
+  closed.end = segments_.front()->base;
+  if (state_ != State::ready) co_return std::nullopt;
+  const std::uint64_t cuts = cuts_;
+  const std::uint64_t replacements = replacements_;
+  for (Segment* at = segments_.front().get(); at->sealed;) {
+    const Segment* next = segment_after(at->base);
+    if (next == nullptr || !next->on_disk) break;
+    log::ClosedSegment one{.base = at->base, .size_bytes = at->size};
+    const Offset end = next->base;
+    if (end > from && rules.min_lag_ms > 0) {
+      const Segment::Pin pin(*at);
+      const auto newest = co_await newest_in(*at);
+      if (!newest.has_value()) co_return std::nullopt;
+      one.newest_ms = *newest;
+    }
+    if (end > from && rules.max_lag_ms != INT64_MAX) one.first_ms = co_await first_in(*at);
+    closed.segments.push_back(one);
+    closed.end = end;
+    at = segment_after(one.base);
+    if (at == nullptr || cuts != cuts_ || replacements != replacements_) co_return std::nullopt;
+  }
+  co_return closed;
+}
+
+// The timestamp of its first batch; -1 when it has none.
+io::Task<std::int64_t> LogStore::first_in(Segment& segment) {
+  if (segment.first_timestamp.has_value()) co_return *segment.first_timestamp;
+  const Segment::Pin pin(segment);
+  auto bytes = co_await read_bytes(segment, 0, records::batch_header_size);
+  if (!bytes.has_value() || bytes->size() < records::batch_header_size) co_return records::no_timestamp;
+  const records::BatchView batch(bytes->view());
+  if (batch.magic() == records::current_magic) {
+    segment.first_timestamp = batch.max_timestamp();
+  } else {
+    segment.first_timestamp = records::LegacyView(bytes->view()).timestamp();
+  }
+  co_return *segment.first_timestamp;
+}
+
+// -- the exchange -----------------------------------------------------------------------------------------------------
+
+// False when the log changed since the old segments were read.
+bool LogStore::may_replace(const Replacement& fresh) const {
+  if (state_ != State::ready || replacing_ || removing_ || cuts_ != fresh.cuts) return false;
+  return std::ranges::all_of(fresh.old, [this](Offset base) {
+    const Segment* segment = segment_at(base);
+    return segment->base == base && segment->sealed && segment != segments_.back().get();
+  });
+}
+
+io::Task<bool> LogStore::replace_segments(Replacement fresh) {
+  if (!may_replace(fresh)) {
+    co_await remove_cleaned(fresh.old.front());
+    co_return false;
+  }
+  replacing_ = true;
+  auto done = co_await extents_.begin_change(fresh.old.front(), fresh.old.back());
+  if (done.has_value()) done = co_await take_names(*fresh.segment, suffix::cleaned, suffix::swap);
+  // Nothing has changed yet, and a start undoes the rest.
+  const bool has_room =
+      done.has_value() || (done.error() != IoError::no_space && done.error() != IoError::too_many_files);
+  if (!has_room) co_await remove_cleaned(fresh.old.front());
+  if (done.has_value()) done = co_await swap_in(fresh);
+  if (!done.has_value() && has_room)
+    fence(fmt::format("replacing segments of {} failed: {}", directory_, io::io_error_text(done.error())));
+  if (!fenced()) co_await extents_.end_change();
+  end_replacing();
+  co_return done.has_value();
+}
+
+void LogStore::end_replacing() {
+  release_retired();
+  replacing_ = false;
+  for (io::Promise<io::Done>& waiter : std::exchange(idle_waiters_, {})) waiter.complete({});
+}
+
+io::Task<IoStatus> LogStore::take_names(const Segment& segment, std::string_view from, std::string_view to) {
+  io::FileSystem& files = shared_.files.file_system();
+  std::vector<std::string_view> kinds{suffix::log, suffix::index, suffix::time_index};
+  if (segment.has_aborted_file()) kinds.push_back(suffix::txn_index);
+  for (const std::string_view kind : kinds) {
+    std::string path = segment.path(kind);
+    auto renamed = co_await files.rename(with(path, from), with(path, to));
+    if (!renamed.has_value()) co_return renamed;
+  }
+  co_return IoStatus{};
+}
+
+// Also those that were renamed already, first of all: alone they would count as a finished exchange.
+io::Task<void> LogStore::remove_cleaned(Offset base) {
+  std::vector<std::string> paths;
+  for (const std::string_view ending : {suffix::swap, suffix::cleaned})
+    for (const std::string_view kind : {suffix::log, suffix::index, suffix::time_index, suffix::txn_index})
+      paths.push_back(with(join_path(directory_, offset_file_name(base, kind)), ending));
+  co_await remove_files(std::move(paths));
+}
+
+io::Task<IoStatus> LogStore::swap_in(Replacement& fresh) {
+  OpenFiles& files = shared_.files;
+  auto named = co_await files.sync_directory(directory_);
+  if (!named.has_value()) co_return named;
+
+  Segment& segment = *fresh.segment;
+  const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
+  const Segment::Pin pin(segment);
+  const auto first = std::ranges::lower_bound(segments_, segment.base, {}, [](const auto& one) { return one->base; });
+  const auto past = first + static_cast<std::ptrdiff_t>(fresh.old.size());
+  const Offset end = (*past)->base;
+  for (auto at = first; at != past; ++at) replaced_.push_back(std::move(*at));
+  *first = std::move(fresh.segment);
+  segments_.erase(first + 1, past);
+  tail_.forget_below(end);
+  ++replacements_;
+
+  const auto is_read = [](const auto& old) { return old->readers != 0 || old->log.in_use(); };
+  while (std::ranges::any_of(replaced_, is_read)) co_await reactor_.sleep_until(reactor_.now() + readers_pause);
+  auto gone = co_await rename_old(fresh.covered_end);
+  // Two segments with the same offsets would be damage, whichever names a power cut leaves.
+  if (gone.has_value()) gone = co_await files.sync_directory(directory_);
+  if (!gone.has_value()) co_return gone;
+  named = co_await take_names(segment, suffix::swap, "");
+  if (named.has_value()) named = co_await files.sync_directory(directory_);
+  if (!named.has_value()) co_return named;
+  segment.indexes_are_saved();
+  segment.aborted_on_disk = segment.has_aborted_file();
+  segment.indexes_are_loaded(Segment::Eviction::allowed);
+  co_return named;
+}
+
+// A start that finishes the exchange removes what begins below `covered_end`, where the last batch of the new segment
+// ends, and knows no more of the old ones. Those behind it go one by one, durably, the oldest first: a newer one whose
+// tombstone is gone must not leave an older one with the record.
+io::Task<IoStatus> LogStore::rename_old(Offset covered_end) {
+  OpenFiles& files = shared_.files;
+  std::vector<std::string> leaving;
+  for (std::size_t i = 0; i < replaced_.size(); ++i) {
+    const Segment& old = *replaced_[i];
+    const Offset base = old.base;
+    std::vector<std::string> paths{old.path(suffix::log), old.path(suffix::index), old.path(suffix::time_index)};
+    if (old.has_aborted_file()) paths.push_back(old.path(suffix::txn_index));
+    if (i != 0) paths.push_back(old.path(suffix::snapshot));  // the new segment begins where the first one did
+    for (std::string& path : paths) {
+      std::string later = with(path, suffix::deleted);
+      auto renamed = co_await files.file_system().rename(std::move(path), later);
+      if (renamed.has_value()) leaving.push_back(std::move(later));
+      if (!renamed.has_value() && renamed.error() != IoError::not_found) co_return renamed;
+    }
+    if (base < covered_end) continue;
+    auto synced = co_await files.sync_directory(directory_);
+    if (!synced.has_value()) co_return synced;
+  }
+  for (auto& old : std::exchange(replaced_, {})) retired_.push_back(std::move(old));
+  tasks_.spawn(remove_later(std::move(leaving)));
+  co_return IoStatus{};
+}
+
+}  // namespace highwater::engine

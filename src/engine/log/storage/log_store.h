@@ -1,0 +1,543 @@
+// The files of one log: segments in Kafka's format with their indexes, the leader epoch checkpoint, producer snapshots.
+// Executes what machines/log decides. One per log, on the log's core; used by engine/replication/partition for
+// partitions and by engine/quorum/metadata_log for the metadata log.
+//
+//   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► journal or fdatasync ─► durable_end
+//
+// Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
+// followed by an entry in the journal if it is small, else by its fdatasync; in page-cache durability only flush(),
+// flush.messages, flush.ms, a roll and close() sync.
+//
+// Failures (rule W11):
+//   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
+//              listener hears it; later appends are tried anew once the state is ready() again
+//   any doubt  the log is fenced for the life of the process: no append, no read at or above durable_end
+// Files: docs/formats/log.md. Index entries and checkpoints are complete on the disk after a roll and after close();
+// between, recovery makes them anew from the active segment.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/log/journal/journal.h"
+#include "engine/log/storage/disk_activity.h"
+#include "engine/log/storage/leaving_files.h"
+#include "engine/log/storage/open_files.h"
+#include "engine/log/storage/segment.h"
+#include "engine/log/storage/segment_extents.h"
+#include "engine/log/storage/tail.h"
+#include "engine/log/storage/txn_index_check.h"
+#include "engine/log/storage/written_bytes.h"
+#include "foundation/base/log.h"
+#include "foundation/base/result.h"
+#include "foundation/compress/context_shelf.h"
+#include "foundation/metrics/histogram.h"
+#include "io/reactor.h"
+#include "io/task.h"
+#include "machines/configs/topic_settings.h"
+#include "machines/log/admission.h"
+#include "machines/log/compaction_choice.h"
+#include "machines/log/producer_snapshot.h"
+#include "machines/log/retention.h"
+
+namespace highwater::engine {
+
+// What the logs of one core share. Outlives them.
+struct StoreShared {
+  StoreShared(io::Reactor& reactor, std::size_t open_files, std::size_t tail_bytes, std::size_t index_bytes)
+      : files(reactor.files(), open_files),
+        leaving(reactor),
+        tails(tail_bytes, std::size_t{1} << 20),
+        indexes(index_bytes) {}
+
+  OpenFiles files;
+  LeavingFiles leaving;
+  TailMemory tails;
+  IndexMemory indexes;
+  WrittenBytes written;
+  DiskActivities disks;
+  std::map<std::string, Journal> journals;           // by the path of the log directory; none if they are turned off
+  compress::ContextShelf shelf;                      // for batches that are validated or rewritten
+  std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
+  std::uint64_t large_write_bytes = 0;               // highwater.large.write.bytes; 0: no write is large
+};
+
+struct StoreCounters {
+  std::uint64_t appended_batches = 0;
+  std::uint64_t appended_bytes = 0;
+  std::uint64_t writes = 0;
+  std::uint64_t direct_writes = 0;
+  std::uint64_t syncs = 0;
+  std::uint64_t rolls = 0;
+  std::uint64_t reads_from_tail = 0;
+  std::uint64_t reads_from_files = 0;
+  std::uint64_t no_space = 0;
+  std::uint64_t fenced = 0;
+  metrics::Histogram sync_latency;
+};
+
+enum class StoreError : std::uint8_t {
+  fenced,        // doubt about this log's files
+  rolled_back,   // no space: what was appended has been taken back
+  unreadable,    // this read failed; the next may not
+  out_of_range,  // below the log's start or above its end
+  closed,
+};
+
+// What the owner of a log hears. Called from the log's own turn; it must not destroy the log there.
+class StoreListener {
+ public:
+  virtual ~StoreListener() = default;
+  // One of the ends moved up.
+  virtual void on_progress() = 0;
+  // Everything from `end` on is gone. The log takes appends again when on_ready() comes.
+  virtual void on_rolled_back(Offset end) = 0;
+  virtual void on_ready() = 0;
+  virtual void on_fenced(const std::string& reason) = 0;
+};
+
+// What the checkpoints of the log's directory say about it.
+struct OpenPlan {
+  bool was_closed_cleanly = false;  // the directory carried the marker of a clean stop
+  Offset recovery_point = 0;        // below it everything was flushed
+  Offset log_start = 0;
+  Offset covered = 0;          // below it a snapshot holds everything: a log that ends there is behind, not damaged
+  bool was_compacted = false;  // at some time: offsets may be missing, whatever its settings say now
+  // The rest is for the logs of partitions. With `finds_losses`, damage above the recovery point is refused too, and a
+  // missing first segment is replaced by an empty one.
+  bool finds_losses = false;
+  Offset high_watermark = 0;
+  Offset protected_start = no_offset;  // `log_start` as a file with a checksum has it
+};
+
+struct OpenReport {
+  std::uint64_t truncated_bytes = 0;  // above the recovery point
+  std::uint32_t recovered_segments = 0;
+  bool has_suspect_marker = false;
+};
+
+// Doubt: the disk failed to do what it was asked, which other logs there may meet too. Damage: it gave what cannot be
+// this log's, which concerns this log alone. Want of space or of descriptors says nothing about the log: another
+// LogStore may open it later.
+struct OpenFailure : Failure {
+  enum class Cause : std::uint8_t { doubt, damage, no_room };
+  Cause cause = Cause::doubt;
+  // For damage: the base offset of the segment, if there is one, and an offset that the log has once reached.
+  std::optional<Offset> segment = {};
+  Offset known_end = 0;
+};
+
+// What a tiered log needs to continue behind records that are only in remote storage.
+struct RemoteHistory {
+  Offset log_start = 0;
+  Offset end = 0;               // of those records: the local log begins there
+  log::EpochCache epochs = {};  // of the offsets below `end`
+  Slice producers = {};         // a snapshot at `end`
+};
+
+class LogStore final : private io::TurnEndHook {
+ public:
+  struct Deps {
+    io::Reactor& reactor;
+    StoreShared& shared;
+    StoreCounters& counters;
+    Logger logger;
+  };
+  // `directory` is the log's own, `<log.dir>/<topic>-<index>`.
+  LogStore(Deps deps, std::string directory, const configs::TopicSettings& settings, StoreListener& listener);
+  ~LogStore();
+
+  // Before open(), for the log of a partition: small writes are made durable by the journal of its log directory.
+  void use_journal(const TopicPartition& partition);
+  // Once, before anything else. Makes the directory if it is missing. Fails with a sentence that names file and
+  // position when bytes below the recovery point are damaged or missing: nothing is cut then.
+  io::Task<Result<OpenReport, OpenFailure>> open(OpenPlan plan);
+
+  // What may come next, and the log's producers and epochs. become_leader() and the like go through it; append() calls
+  // its apply().
+  log::Admission& admission() { return admission_; }
+  const log::Admission& admission() const { return admission_; }
+
+  bool ready() const { return state_ == State::ready; }
+  bool fenced() const { return state_ == State::fenced; }
+
+  // One whole batch, stamped, at or above the log's end; only when ready(). The bytes are copied, unless the tail
+  // shares `block` (Tail::append), which must have large_block_bytes().
+  void append(ByteView batch, const log::BatchFacts& facts, const Slice& block = {});
+  std::size_t large_block_bytes() const { return tail_.large_block_bytes(); }
+  // In the active segment.
+  std::uint64_t end_position() const { return segments_.back()->size; }
+  // For the next seconds large writes go through the page cache too.
+  void expect_readers();
+  // Ready when everything appended so far is durable, whatever the durability setting says.
+  io::Future<Result<void, StoreError>> flush();
+  // With page-cache durability: what was written so far is durable when this is done, and no append waits for it.
+  io::Task<void> sync_behind();
+  // Epochs were changed through admission(): the checkpoint is written with the next roll, recovery point or close.
+  void note_epochs_changed() { epochs_dirty_ = true; }
+  io::Task<Result<void, StoreError>> write_epochs();
+
+  // The log start offset. Epochs are kept from there on, but only a tiered log can have records below local_start().
+  Offset start() const { return admission_.log_start(); }
+  Offset local_start() const { return std::max(start(), local_floor_); }
+  bool is_tiered() const { return settings_.remote_storage; }
+  // The records of this log from start() up to there are in remote storage, so local retention may remove them. Unknown
+  // after open(), a restart and disabling, until it is set again; a truncation lowers it.
+  std::optional<Offset> uploaded_end() const { return uploaded_end_; }
+  void set_uploaded_end(std::optional<Offset> end) { uploaded_end_ = end; }
+  struct SegmentSpan {
+    Offset base = 0;
+    Offset end = 0;  // the next segment's base
+    std::uint64_t size_bytes = 0;
+  };
+  // The closed segment that holds max(offset, local_start()), if there is one.
+  std::optional<SegmentSpan> closed_segment_at(Offset offset) const;
+  struct Backlog {
+    std::size_t closed_segments = 0;
+    std::uint64_t closed_bytes = 0;
+    std::uint64_t active_bytes = 0;
+  };
+  // Of the segments from that one on. Linear in their number.
+  Backlog backlog_from(Offset offset) const;
+  // The epoch file was lost: remote records cannot be located, and no remote segment may be deleted for its epochs.
+  bool lacks_remote_epochs() const;
+  Offset end() const { return admission_.log_end(); }
+  Offset written_end() const { return written_end_; }
+  Offset durable_end() const { return durable_end_; }
+  // Below it the segments themselves are synced, so it may be checkpointed as the recovery point.
+  Offset synced_end() const { return journaled_from_.value_or(durable_end_); }
+  // What may be acknowledged: written or durable, as the settings say. It falls back while flush.messages is exceeded.
+  Offset committed_end() const;
+  Offset first_segment_base() const { return segments_.front()->base; }
+  // The same as a power cut would leave it: files that go have their names until that is durable.
+  Offset files_begin() const { return std::min(files_begin_, segments_.front()->base); }
+  // Base of the segment that holds `offset`.
+  Offset segment_base_of(Offset offset) const;
+  // Segments that begin below it are closed and whole in their files. Want of space may open the last of them again.
+  Offset sealed_end() const;
+  // Of the segment that begins there; 0 when none does.
+  std::uint64_t bytes_of_segment(Offset base) const;
+  std::uint64_t size_bytes() const;
+  // In the files, perhaps not on the disk.
+  std::uint64_t unsynced_bytes() const;
+  // Appended and still only in memory.
+  std::uint64_t unwritten_bytes() const;
+  std::size_t segment_count() const { return segments_.size(); }
+  const std::string& directory() const { return directory_; }
+  // Of the log directory that holds this log.
+  DiskActivity& disk() const { return disk_; }
+
+  // Only from memory; nothing means that read() must be asked.
+  std::optional<LogRead> try_read(const ReadLimits& limits);
+  // `limits.from` within [local_start, end].
+  io::Task<Result<LogRead, StoreError>> read(ReadLimits limits);
+
+  struct Found {
+    std::int64_t timestamp = -1;
+    Offset offset = no_offset;
+    Epoch leader_epoch = no_epoch;
+  };
+  // The first local record at or after `timestamp`, below `upper`.
+  io::Task<Result<std::optional<Found>, StoreError>> find_by_time(std::int64_t timestamp, Offset upper);
+  // The first record that has the largest timestamp.
+  io::Task<Result<std::optional<Found>, StoreError>> find_largest_time();
+  // Aborted transactions that touch [from, upper).
+  std::vector<AbortedTxn> aborted_between(Offset from, Offset upper) const;
+  // After open(), for a log whose readers check it: what was loaded is compared with the batches before it is used.
+  io::Task<void> distrust_files(OpenPlan plan);
+  std::vector<Offset> contradicted_segments() const { return extents_.contradicted(); }
+  TxnIndexCheck& txn_index_check() { return txn_index_check_; }
+
+  // Cuts the log so that it ends at `end` (a follower that diverged, a raft log); waits for the file. Nobody appends
+  // meanwhile. Below the log's start it begins anew at `end`, as in UnifiedLog.truncateTo; only a negative offset is
+  // refused, and one between start and local start. A recovery point above `end` must have left its checkpoint before,
+  // durably: a log that ends below it is not opened again.
+  io::Task<Result<void, StoreError>> truncate_to(Offset end);
+  // Throws everything away; the log begins anew at `offset`. The same holds.
+  io::Task<Result<void, StoreError>> restart_at(Offset offset);
+  // The same for a tiered log. After a crash it is a prefix of the old log, empty, or the new one.
+  io::Task<Result<void, StoreError>> restart_at(RemoteHistory history);
+  // A segment that the settings or the log's start let go, with everything before it.
+  struct Leaving {
+    Offset base = 0;
+    Offset end = 0;  // where the log would begin
+    log::Fate why = log::Fate::stays;
+    bool keeps_start = false;  // only the local start moves, if any
+  };
+  // Whether retention removes only the local copies of records, and leaves the log start offset alone.
+  bool has_local_retention() const { return is_tiered() && !settings_.remote_copy_disabled; }
+  // Changes nothing. The last segment found may be the one that the log writes to: then call roll_at() first. It is
+  // the only one that can have Fate::awaits_upload.
+  io::Task<std::vector<Leaving>> find_leaving(Offset high_watermark);
+  // A line for each, in the words of Apache Kafka.
+  io::Task<void> tell_of(std::vector<Leaving> leaving, Logger to);
+  // A new segment begins there. False when the log does not end there any more, or could not do it.
+  io::Task<bool> roll_at(Offset offset);
+
+  // The log begins at `offset`, within [start, end], from now on. What lies below stays in its files for the while.
+  Result<void, StoreError> move_start(Offset offset);
+  // Segments that lie wholly below the local start go away after file.delete.delay.ms. The start should be durable
+  // before.
+  bool has_segments_below_start() const;
+  io::Task<void> remove_below_start();
+  // For when the start cannot be written down: the log begins there because nothing else is left. Then move_start().
+  io::Task<bool> drop_files_below(Offset offset);
+  // Both, and the epochs are written down.
+  io::Task<Result<void, StoreError>> advance_start(Offset offset);
+
+  // The segments that nothing is appended to any more, with the timestamps that the rules ask for: of those that reach
+  // behind `from`. Nothing when they cannot be read.
+  struct Closed {
+    std::vector<log::ClosedSegment> segments;
+    Offset end = 0;
+  };
+  io::Task<std::optional<Closed>> find_closed(log::CompactionRules rules, Offset from);
+
+  void configure(const configs::TopicSettings& settings) {
+    settings_ = settings;
+    if (!is_tiered()) uploaded_end_.reset();
+    resume_commits();
+  }
+  const configs::TopicSettings& settings() const { return settings_; }
+
+  // Writes out and syncs everything, ends indexes as Kafka does, leaves a producer snapshot at the end. Nothing may be
+  // called afterwards but the destructor.
+  io::Task<Result<void, StoreError>> close();
+  // The same, but for the small files that end the log: they are added to `last`, and the log is closed cleanly when
+  // whoever closes many logs has replaced all of them (FileSystem::replace_files). Only what the disk lacks is added.
+  io::Task<Result<void, StoreError>> close_but_for(std::vector<io::NewFile>& last);
+  // Stops using the files without writing to them; for a log whose directory goes away.
+  io::Task<void> abandon();
+  // After abandon(). Release the log's entries before another log of the partition is created. May be null.
+  std::unique_ptr<JournaledLog> take_journal() { return std::move(journal_); }
+
+ private:
+  enum class State : std::uint8_t { closed, ready, repairing, fenced };
+
+  struct Staged {
+    Segment* segment = nullptr;
+    Slice chunk;
+    std::size_t start = 0;
+    std::size_t length = 0;
+    Offset end = 0;  // one past its last batch
+  };
+  struct FlushWaiter {
+    Offset end;
+    io::Promise<Result<void, StoreError>> promise;
+  };
+  friend class LogLoader;
+  friend class CompactionPass;
+  friend class SegmentAccess;
+  friend class SegmentExtents;
+  friend class TieredLog;
+  friend class TxnIndexCheck;
+
+  // Appending and group commit: log_store.cc, log_commit.cc.
+  void at_turn_end() override;
+  void roll_if_due(const log::BatchFacts& facts);
+  void add_segment(Offset base);
+  void begin_snapshot(Segment& segment);
+  bool step_snapshot();
+  io::Task<Slice> encode_producers();
+  io::Task<void> commit_loop();
+  io::Task<io::IoStatus> sync_written(Offset end);
+  io::Task<io::IoStatus> write_group(std::vector<Staged> group);
+  io::Task<io::IoStatus> write_run(std::span<const Staged> run);
+  io::Task<io::IoStatus> sync_all();
+  io::Task<void> idle();
+  io::Task<void> all_written();
+  io::Task<io::IoStatus> begin_segment(Segment& segment);
+  io::Task<io::IoStatus> save_epochs();
+  io::Task<io::IoStatus> seal_segment(Segment& segment);
+  io::Task<io::IoStatus> sync_segment(Segment& segment);
+  io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
+  io::Task<void> sync_sealed();
+  io::Task<io::IoStatus> write_indexes(Segment& segment);
+  io::NewFile epochs_file() const;
+  io::Task<void> commit_failed(io::IoError error);
+  void tell_of_no_room(io::IoError error);
+  io::Task<void> roll_back();
+  void fence(std::string reason);
+  void answer_flushes();
+  bool wants_sync() const;
+  bool wants_segment() const;
+  bool wants_commit() const;
+  void resume_commits();
+
+  // The journal: log_journal.cc.
+  struct JournalWrite {
+    JournalEntry entry;
+    std::vector<Slice> batches;
+  };
+  std::optional<JournalWrite> plan_journal_write() const;
+  io::Task<bool> commit_to_journal(JournalWrite write);
+  void note_segments_synced();
+  io::Task<io::IoStatus> leave_journal();
+
+  // flush.messages and flush.ms: log_flush.cc.
+  bool has_too_many_unsynced() const;
+  bool is_flush_due() const;
+  void schedule_flush();
+  io::Task<void> flush_at(Instant due);
+
+  // The producers as they were when the segment was begun, on their way into its start_snapshot.
+  struct Drafting {
+    Segment& segment;
+    log::SnapshotDraft draft;
+  };
+
+  // Large writes: log_large_writes.cc.
+  struct WriteAhead {
+    bool is_allowed = false;  // commit_loop() waits for a sync
+    bool is_running = false;
+    io::IoStatus status;  // commit_loop() handles a failure after its sync
+    io::Promise<io::Done> ended;
+  };
+  bool is_large_write(std::uint64_t bytes) const;
+  bool continues_large_writes(std::uint64_t bytes) const;
+  bool has_large_write() const;
+  bool may_write_ahead() const;
+  io::Task<void> write_ahead();
+  void allow_write_ahead();
+  io::Task<io::IoStatus> end_write_ahead();
+  io::Task<io::IoStatus> write_past_cache(PooledFile::Use& file, std::span<const Staged> run);
+
+  // Looking up: log_lookup.cc. The first record from `position` on that is wanted.
+  struct Wanted {
+    std::int64_t timestamp;  // or later
+    Offset from;
+    Offset upper;  // below it
+  };
+  io::Task<Result<std::optional<Found>, StoreError>> find_in(Segment& segment, Offset near, Wanted wanted);
+  io::Task<Result<void, StoreError>> check_times(Segment& segment);
+  io::Task<Result<TimestampOffset, StoreError>> count_largest(Segment& segment, bool& index_fits);
+  io::Task<Result<std::optional<Found>, StoreError>> look_for_time(std::int64_t timestamp, Offset upper);
+  io::Task<Result<std::optional<Found>, StoreError>> look_for_largest_time();
+
+  // Reading: log_read.cc.
+  Segment* segment_at(Offset offset) const;
+  Segment* segment_after(Offset base) const;  // null behind the last one
+  // The offsets in the segment's file are below this.
+  Offset limit_of(const Segment& segment) const;
+  // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
+  std::uint64_t version() const { return 2 * (cuts_ + replacements_) + (replacing_ ? 1 : 0); }
+  // Number of the first segment behind `base`: segments in front may go while a loop over them waits.
+  std::size_t number_after(Offset base) const;
+  io::Task<io::IoStatus> load_indexes(Segment& segment);
+  io::Task<io::IoStatus> renew_indexes(Segment& segment);
+  io::Task<io::IoStatus> rebuild_indexes(Segment& segment);
+  struct BatchPlace {
+    std::uint64_t position = 0;
+    Slice header;  // empty: not read yet
+  };
+  io::Task<io::IoResult<BatchPlace>> look_up(Segment& segment, Offset from);
+  io::Task<io::IoResult<bool>> is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header);
+  io::Task<io::IoResult<std::uint64_t>> skip_large_batches(Segment& segment, BatchPlace place, Offset from);
+  std::unexpected<io::IoError> damaged(Segment& segment, Offset from);
+  io::IoResult<LogRead> ends_too_early(Segment& segment, LogRead nothing);
+  io::Task<io::IoResult<LogRead>> read_segment(Segment& segment, ReadLimits limits);
+  io::Task<io::IoResult<LogRead>> point_into_file(Segment& segment, ReadLimits limits);
+  io::Task<io::IoResult<std::optional<std::uint64_t>>> find_first(Segment& segment, std::uint64_t position,
+                                                                  Offset from);
+  OffsetPosition end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const;
+  io::Task<io::IoResult<Slice>> read_bytes(Segment& segment, std::uint64_t position, std::size_t length);
+  io::Task<io::IoResult<Slice>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
+                                            ReadLimits limits);
+
+  // Truncation: log_truncate.cc.
+  io::Task<io::IoStatus> cut_active(Offset end, std::uint64_t position);
+  io::Task<io::IoResult<Offset>> cut_whole(Offset end_offset);
+  io::Task<io::IoStatus> begin_behind_remote(Slice producers);
+  io::Task<io::IoStatus> rebuild_producers();
+  io::Task<io::IoStatus> refresh_largest(Segment& segment);
+  io::Task<io::IoResult<TimestampOffset>> largest_from(Segment& segment, Offset from);
+  io::Task<void> remove_files(std::vector<std::string> paths);
+  void note_removal(const std::string& path, const io::IoStatus& removed);
+  void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths);
+  void release_retired();
+
+  // Compaction: log_replace.cc. Several segments in a row become one.
+  struct Replacement {
+    std::vector<Offset> old;           // bases of those that go, the first one is that of the new segment
+    std::unique_ptr<Segment> segment;  // with all its indexes; nobody has it yet
+    std::unique_ptr<io::File> file;    // its .log; it and the indexes are durable under names that end in .cleaned
+    Offset covered_end = 0;            // one past its last batch, or its base
+    std::uint64_t cuts = 0;            // as cuts_ was before the old ones were read
+  };
+  io::Task<bool> replace_segments(Replacement fresh);
+  io::Task<io::IoStatus> swap_in(Replacement& fresh);
+  io::Task<io::IoStatus> take_names(const Segment& segment, std::string_view from, std::string_view to);
+  io::Task<void> remove_cleaned(Offset base);
+  io::Task<io::IoStatus> rename_old(Offset covered_end);
+  void end_replacing();
+  bool may_replace(const Replacement& fresh) const;
+  io::Task<std::int64_t> first_in(Segment& segment);
+
+  // The log's beginning: log_start.cc. Milliseconds as retention counts them.
+  io::Task<io::IoResult<std::int64_t>> newest_in(Segment& segment);
+  io::Task<io::IoResult<WallTime>> modified_at(Segment& segment);
+  io::Task<std::string> describe(Segment& segment);
+  io::Task<void> remove_later(std::vector<std::string> paths);
+  io::Task<void> remove_log(std::string path);
+  io::Task<void> record_start();
+  io::Task<void> record_local_start();
+  log::RetentionLimits retention_limits() const;
+
+  SegmentRules segment_rules() const;
+  std::int64_t segment_ms() const;
+
+  io::Reactor& reactor_;
+  StoreShared& shared_;
+  StoreCounters& counters_;
+  Logger logger_;
+  std::string directory_;
+  DiskActivity& disk_ = shared_.disks[directory_.substr(0, directory_.rfind('/'))];
+  configs::TopicSettings settings_;
+  StoreListener& listener_;
+  State state_ = State::closed;
+  log::Admission admission_;
+  std::vector<std::unique_ptr<Segment>> segments_;  // by base offset; the last one is active
+  std::vector<std::unique_ptr<Segment>> retired_;   // somebody may still read them
+  std::vector<std::unique_ptr<Segment>> replaced_;  // on their way there: their files still have their names
+  std::uint64_t replacements_ = 0;                  // a search that saw one come begins anew
+  std::uint64_t cuts_ = 0;                          // at the end of the log
+  bool replacing_ = false;
+  SegmentExtents extents_{*this};
+  TxnIndexCheck txn_index_check_{*this};
+  Tail tail_;
+  std::vector<Staged> staged_;
+  WriteAhead ahead_;
+  bool was_last_write_large_ = false;
+  Instant readers_until_;
+  std::vector<FlushWaiter> flushes_;
+  std::optional<Drafting> drafting_;
+  Offset written_end_ = 0;
+  Offset durable_end_ = 0;
+  std::unique_ptr<JournaledLog> journal_;  // null if the log has no journal
+  // From here to durable_end_, the batches are in the active segment and only the journal has them on the disk.
+  std::optional<Offset> journaled_from_;
+  bool is_sync_requested_ = false;  // by the journal, which wants to reuse its space
+  Offset files_begin_ = 0;
+  Offset local_floor_ = 0;  // the segments below it were dropped for their remote copies; at most end()
+  std::optional<Offset> uploaded_end_;
+  bool has_local_start_file_ = false;  // tiered_log.h
+  Offset timed_flush_end_ = 0;         // flush.ms has passed for everything below
+  Instant flush_timer_ = Instant::never();
+  bool removing_ = false;
+  bool committing_ = false;
+  Instant no_room_told_at_;              // a full disk refuses every append
+  std::uint64_t no_room_held_back_ = 0;  // and not each of them is worth a line
+  bool syncing_sealed_ = false;
+  bool epochs_dirty_ = false;
+  bool epochs_on_disk_ = false;
+  std::vector<io::Promise<io::Done>> idle_waiters_;
+  io::TaskGroup tasks_;  // last: frames go before what they refer to
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,110 @@
+#include "engine/quorum/liveness/liveness_monitor.h"
+
+#include <utility>
+#include <vector>
+
+#include "engine/quorum/metadata_log/image_distributor.h"
+#include "engine/quorum/raft/raft_driver.h"
+
+namespace highwater::engine {
+
+namespace {
+
+// For a node without peers.
+constexpr Duration idle_tick_interval = Duration::from_ms(500);
+
+}  // namespace
+
+LivenessMonitor::LivenessMonitor(Deps deps, LivenessOptions options)
+    : deps_(std::move(deps)),
+      options_(std::move(options)),
+      brokers_(deps_.reactor, options_, deps_.log),
+      controller_(deps_.reactor, deps_.link, deps_.driver, options_.floor, deps_.log),
+      grants_(options_.floor),
+      task_(deps_.reactor.ready()) {
+  if (options_.lease != nullptr)
+    renewer_.emplace(
+        LeaseRenewer::Deps{deps_.reactor, deps_.driver, *options_.lease, deps_.link.options().security, deps_.log},
+        options_.floor);
+  deps_.connections.set_report_listener(this);
+  task_.spawn(run());
+}
+
+LivenessMonitor::~LivenessMonitor() {
+  deps_.connections.set_report_listener(nullptr);
+  controller_.stop();
+}
+
+io::Task<void> LivenessMonitor::run() {
+  for (;;) {
+    follow_metadata();
+    follow_role();
+    brokers_.tick(deps_.images.applied());
+    if (renewer_.has_value() && broker_epoch_ >= 0) renew_lease();
+    controller_.set_report({{deps_.node.node, broker_epoch_}, brokers_.silent()});
+    if (fencer_.has_value()) {
+      fencer_->agreement().on_report({{deps_.node.node, broker_epoch_}, brokers_.silent()}, deps_.reactor.now());
+      fencer_->tick();
+    } else {
+      controller_.tick();
+    }
+    const bool is_alone = deps_.driver.leads_alone() && deps_.images.image()->brokers().size() <= 1;
+    const Duration interval = is_alone ? idle_tick_interval : liveness::FailureDetector::tick_interval;
+    co_await deps_.reactor.sleep_until(deps_.reactor.now() + interval);
+  }
+}
+
+void LivenessMonitor::follow_metadata() {
+  const metadata::MetadataImage& image = *deps_.images.image();
+  if (std::exchange(image_offset_, image.offset()) == image.offset()) return;
+  if (fencer_.has_value()) fencer_->set_brokers(image);
+  std::vector<liveness::LeaseGrants::Registration> registrations;
+  for (const auto& [id, broker] : image.brokers()) registrations.push_back({{id, broker.epoch}, broker.fenced});
+  grants_.set_brokers(registrations, image.epoch(), image.offset());
+  // Until its own registration appears, a broker sees the past.
+  const metadata::BrokerImage* own = image.find_broker(deps_.node.node);
+  broker_epoch_ = own != nullptr && own->incarnation == deps_.node.incarnation ? own->epoch : -1;
+  if (broker_epoch_ >= 0) brokers_.set_brokers(image, deps_.node.node);
+}
+
+void LivenessMonitor::renew_lease() {
+  const liveness::BrokerId self{deps_.node.node, broker_epoch_};
+  const Offset applied = deps_.images.applied();
+  // The controller in this process must know the topics too.
+  if (fencer_.has_value()) grants_.on_request(options_.lease->request(self, applied), {}, deps_.reactor.now());
+  renewer_->tick(self, applied, brokers_.lease_contacts());
+}
+
+void LivenessMonitor::follow_role() {
+  if (!deps_.driver.leads()) return fencer_.reset();
+  const Epoch epoch = deps_.driver.raft().epoch();
+  if (std::exchange(led_epoch_, epoch) == epoch) return;
+  fencer_.emplace(SilenceFencer::Deps{deps_.reactor, deps_.events, fenced_count_, deps_.log, grants_, epoch},
+                  deps_.node.node, options_.floor);
+  fencer_->set_brokers(*deps_.images.image());
+  if (const auto former = controller_.stop()) fencer_->agreement().presume_silent(*former, deps_.reactor.now());
+}
+
+void LivenessMonitor::on_report(liveness::Report report) {
+  follow_role();
+  if (fencer_.has_value()) fencer_->agreement().on_report(std::move(report), deps_.reactor.now());
+}
+
+liveness::LeaseResponse LivenessMonitor::on_lease_request(liveness::LeaseRequest request) {
+  follow_metadata();
+  liveness::LeaseGrants::Role role;
+  role.is_active = deps_.driver.leads() && deps_.images.image()->epoch() == deps_.driver.raft().epoch();
+  if (!deps_.link.avoids(deps_.driver.leader())) role.followed = deps_.driver.leader();
+  return grants_.on_request(std::move(request), role, deps_.reactor.now());
+}
+
+LivenessMetrics LivenessMonitor::metrics() const {
+  LivenessMetrics metrics;
+  metrics.holds_lease = !renewer_.has_value() || renewer_->is_held();
+  metrics.fenced_brokers = fenced_count_;
+  brokers_.add_metrics(metrics);
+  controller_.add_metrics(metrics);
+  return metrics;
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,220 @@
+#include "engine/remote/copies/remote_segments.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/log/storage/segment_index.h"
+#include "engine/remote/reads/batch_collector.h"
+#include "machines/log/batch_facts.h"
+#include "machines/log/producer_snapshot.h"
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::size_t read_bytes = std::size_t{1} << 20;
+constexpr std::size_t snapshots_tried_max = 4;
+
+std::unexpected<Failure> not_loaded() { return failure("the metadata of its remote segments is not loaded yet"); }
+
+std::unexpected<Failure> not_listed(Offset offset) {
+  return failure(fmt::format("__remote_log_metadata lists no segment with offset {}", offset));
+}
+
+// Stricter than tiering::locate(), because both come from one replica.
+bool has_epochs_of(const tiering::RemoteSegment& segment, log::EpochCache epochs) {
+  const auto located = tiering::locate(segment, {epochs, INT64_MAX});
+  if (!located.has_value()) return false;
+  log::EpochCache own;
+  for (const log::EpochEntry& entry : segment.epochs) own.assign(entry.epoch, entry.start_offset);
+  for (log::EpochCache* cache : {&own, &epochs}) {
+    cache->truncate_from_start(located->begin);
+    cache->truncate_from_end(segment.last_offset + 1);
+  }
+  return std::ranges::equal(own.entries(), epochs.entries());
+}
+
+// The batches below `end`, in one piece.
+Slice join_below(const BatchRun& run, Offset end) {
+  const auto past = std::ranges::lower_bound(run.batches, end, {}, &BatchRun::Batch::last_offset);
+  if (past == run.batches.begin()) return {};
+  Slice joined = Slice::allocate(std::prev(past)->end);
+  MutableBytes rest = joined.writable();
+  for (const Slice& slice : run.slices) {
+    const std::size_t size = std::min(slice.size(), rest.size());
+    std::copy_n(slice.data(), size, rest.data());
+    rest = rest.subspan(size);
+  }
+  return joined;
+}
+
+}  // namespace
+
+RemoteSegments::RemoteSegments(io::Reactor& reactor, HostedPartitions& partitions, const tiering::IndexSource& indexes,
+                               RemoteStorage& storage)
+    : reactor_(reactor), partitions_(partitions), indexes_(indexes), storage_(storage) {
+  partitions_.set_remote_copies(this);
+}
+
+RemoteSegments::~RemoteSegments() { partitions_.set_remote_copies(nullptr); }
+
+const tiering::SegmentIndex* RemoteSegments::find_index(const TopicPartition& id) const {
+  return partitions_.find(id) != nullptr ? indexes_.find_index(id) : nullptr;
+}
+
+// Only right after find_index().
+RemoteSegmentKey RemoteSegments::key_of(const TopicPartition& id, const tiering::RemoteSegment& segment) const {
+  return {partitions_.at(id).assignment.topic, id, segment.base_offset, segment.id,
+          segment.custom_metadata.value_or("")};
+}
+
+// The damage may be in the cache only.
+std::unexpected<Failure> RemoteSegments::damaged(const RemoteSegmentKey& key, SegmentObject object,
+                                                 std::string_view cause) {
+  storage_.forget(key);
+  return failure(fmt::format("{} is damaged: {}", storage_.object_name(key, object), cause));
+}
+
+io::Task<Result<log::EpochCache>> RemoteSegments::read_epochs(TopicPartition id, tiering::RemoteSegment segment) {
+  if (find_index(id) == nullptr) co_return not_loaded();
+  const RemoteSegmentKey key = key_of(id, segment);
+  const auto text = co_await storage_.read_index(key, RemoteIndex::leader_epochs);
+  if (!text.has_value()) co_return failure(text.error().text);
+  auto epochs = log::EpochCache::from_checkpoint_text(as_text(text->view()));
+  if (!epochs.has_value()) co_return damaged(key, SegmentObject::indexes, epochs.error().text);
+  if (!has_epochs_of(segment, *epochs))
+    co_return damaged(key, SegmentObject::indexes, "its leader epochs are not those of the segment");
+  co_return epochs;
+}
+
+io::Task<Result<RemoteHistory>> RemoteSegments::read_history(HistoryQuery query) {
+  const tiering::SegmentIndex* const index = find_index(query.id);
+  if (index == nullptr) co_return not_loaded();
+  const tiering::RemoteSegment* const segment = index->find_in_epoch(query.epoch, query.end - 1);
+  if (segment == nullptr) co_return not_listed(query.end - 1);
+  RemoteHistory history{query.log_start, query.end};
+  if (query.until == HistoryQuery::Until::segment_end) history.end = segment->last_offset + 1;
+  auto epochs = co_await read_epochs(query.id, *segment);
+  if (!epochs.has_value()) co_return std::unexpected(std::move(epochs.error()));
+  history.epochs = std::move(*epochs);
+  history.epochs.truncate_from_end(history.end);
+  auto producers = co_await read_producers(query.id, history);
+  if (!producers.has_value()) co_return std::unexpected(std::move(producers.error()));
+  history.producers = std::move(*producers);
+  co_return history;
+}
+
+// From the newest sound snapshot of a segment that is wholly in the history, and the batches behind it.
+io::Task<Result<Slice>> RemoteSegments::read_producers(TopicPartition id, const RemoteHistory& history) {
+  const tiering::SegmentIndex* const index = find_index(id);
+  if (index == nullptr) co_return not_loaded();
+  std::vector<std::pair<RemoteSegmentKey, Offset>> snapshots;
+  const tiering::SegmentIndex::Segments& finished = index->finished();
+  for (auto at = finished.lower_bound(history.end); at != finished.begin() && snapshots.size() < snapshots_tried_max;) {
+    const tiering::RemoteSegment& segment = **--at;
+    if (segment.last_offset < history.log_start) break;
+    const auto located = tiering::locate(segment, {history.epochs, history.end});
+    if (located.has_value() && located->is_whole()) snapshots.emplace_back(key_of(id, segment), located->end);
+  }
+  log::ProducerTable producers;
+  producers.reset(history.log_start);
+  for (const auto& [key, end] : snapshots) {
+    auto snapshot = co_await storage_.read_index(key, RemoteIndex::producer_snapshot);
+    if (!snapshot.has_value()) co_return failure(std::move(snapshot.error().text));
+    if (log::load_snapshot(snapshot->view(), end, {}, 0, producers).has_value()) {
+      if (end == history.end) co_return Slice::copy_of(snapshot->view());
+      break;
+    }
+    const auto problem = damaged(key, SegmentObject::indexes, "its producer snapshot is invalid");
+    if (snapshots.size() == snapshots_tried_max && key == snapshots.back().first) co_return problem;
+  }
+  const auto replayed = co_await replay(id, history, producers);
+  if (!replayed.has_value()) co_return std::unexpected(replayed.error());
+  co_return Slice::copy_of(log::encode_snapshot(producers));
+}
+
+io::Task<Result<void>> RemoteSegments::replay(TopicPartition id, const RemoteHistory& history,
+                                              log::ProducerTable& producers) {
+  while (producers.end_offset() < history.end) {
+    const auto batches = co_await read_batches(id, producers.end_offset(), history.epochs);
+    if (!batches.has_value()) co_return std::unexpected(batches.error());
+    if (batches->bytes.empty() && batches->end < history.end) co_return not_listed(batches->end);
+    if (batches->bytes.empty()) break;
+    records::BatchScanner scanner(batches->bytes.view());
+    while (const auto batch = scanner.next()) {
+      const log::BatchFacts facts = log::facts_of(*batch);
+      if (facts.base_offset >= history.end) co_return Result<void>{};
+      producers.apply(facts);
+    }
+    producers.on_high_watermark(producers.end_offset());
+    co_await reactor_.sleep_until(reactor_.now());
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<RemoteCopies::Batches>> RemoteSegments::read_batches(TopicPartition id, Offset from,
+                                                                     log::EpochCache epochs) {
+  const tiering::History history{epochs, INT64_MAX};
+  for (Offset at = from;;) {
+    const tiering::SegmentIndex* const index = find_index(id);
+    if (index == nullptr) co_return not_loaded();
+    const auto located = index->find(at, history);
+    if (!located.has_value() && at == from) co_return not_listed(from);
+    if (!located.has_value()) co_return Batches{{}, at};
+    const Offset end = located->end;
+    const Offset covered = index->covered_end(at, history);
+    auto bytes = co_await read_segment(key_of(id, *located->segment), *located->segment, at, end);
+    if (!bytes.has_value()) co_return std::unexpected(std::move(bytes.error()));
+    if (!bytes->empty()) co_return Batches{std::move(*bytes), covered};
+    at = end;
+  }
+}
+
+// Empty if there is no batch in [from, end). The offset index has no checksum, so the collector checks its entry.
+io::Task<Result<Slice>> RemoteSegments::read_segment(RemoteSegmentKey key, tiering::RemoteSegment segment, Offset from,
+                                                     Offset end) {
+  using Start = BatchCollector::Start;
+  const auto size = static_cast<std::uint64_t>(segment.size_bytes);
+  const auto stored = co_await storage_.read_index(key, RemoteIndex::offset);
+  if (!stored.has_value()) co_return failure(stored.error().text);
+  OffsetIndex index(segment.base_offset);
+  if (!index.decode(stored->view(), size)) index.clear();
+  BatchCollector::Rules rules{.base = segment.base_offset,
+                              .limit = segment.last_offset + 1,
+                              .epoch_max = segment.epochs.back().epoch,
+                              .batch_bytes_max = size,
+                              .from = from,
+                              .position = index.lookup(from - 1).position};
+  for (;; rules.position = 0) {
+    rules.start = rules.position != 0 ? Start::index_entry : Start::first_byte;
+    BatchCollector collector(rules);
+    std::uint64_t position = rules.position;
+    while (position < size && !collector.has_batches() && !collector.damage().has_value()) {
+      auto slices = co_await storage_.read(key, position, std::min<std::uint64_t>(read_bytes, size - position));
+      if (!slices.has_value()) co_return failure(std::move(slices.error().text));
+      const std::uint64_t before = position;
+      for (Slice& slice : *slices) {
+        position += slice.size();
+        collector.feed(std::move(slice));
+      }
+      if (position == before) co_return damaged(key, SegmentObject::log, "it is too short");
+      co_await reactor_.sleep_until(reactor_.now());
+    }
+    if (position >= size) collector.finish();
+    const auto damage = collector.damage();
+    if (damage.has_value() && damage->blames_index && rules.position != 0) continue;
+    if (damage.has_value() && !collector.has_batches())
+      co_return damaged(key, SegmentObject::log,
+                        fmt::format("at position {} of the segment, {}", damage->position, damage->cause));
+    co_return join_below(collector.take(), end);
+  }
+}
+
+}  // namespace highwater::engine

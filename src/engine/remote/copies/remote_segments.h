@@ -1,0 +1,45 @@
+// Reads a core's remote segments for followers and for repair (engine/replication/partition/remote_copies.h).
+#pragma once
+
+#include "engine/remote/storage/remote_storage.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "engine/replication/partition/remote_copies.h"
+#include "foundation/base/result.h"
+#include "io/reactor.h"
+#include "io/task.h"
+#include "machines/log/producers.h"
+#include "machines/tiering/segment_index.h"
+
+namespace highwater::engine {
+
+class RemoteSegments final : public RemoteCopies {
+ public:
+  // Registers with `partitions`. Destroy it after the fetcher and the repairer.
+  RemoteSegments(io::Reactor& reactor, HostedPartitions& partitions, const tiering::IndexSource& indexes,
+                 RemoteStorage& storage);
+  ~RemoteSegments();
+  RemoteSegments(const RemoteSegments&) = delete;
+  RemoteSegments& operator=(const RemoteSegments&) = delete;
+
+  io::Task<Result<RemoteHistory>> read_history(HistoryQuery query) override;
+  io::Task<Result<Batches>> read_batches(TopicPartition id, Offset from, log::EpochCache epochs) override;
+  // The epochs that were uploaded with the segment, if they agree with its metadata.
+  io::Task<Result<log::EpochCache>> read_epochs(TopicPartition id, tiering::RemoteSegment segment);
+
+  // Null until the partition's metadata is loaded. Valid until the caller suspends.
+  const tiering::SegmentIndex* find_index(const TopicPartition& id) const;
+
+ private:
+  RemoteSegmentKey key_of(const TopicPartition& id, const tiering::RemoteSegment& segment) const;
+  std::unexpected<Failure> damaged(const RemoteSegmentKey& key, SegmentObject object, std::string_view cause);
+  io::Task<Result<Slice>> read_producers(TopicPartition id, const RemoteHistory& history);
+  io::Task<Result<void>> replay(TopicPartition id, const RemoteHistory& history, log::ProducerTable& producers);
+  io::Task<Result<Slice>> read_segment(RemoteSegmentKey key, tiering::RemoteSegment segment, Offset from, Offset end);
+
+  io::Reactor& reactor_;
+  HostedPartitions& partitions_;
+  const tiering::IndexSource& indexes_;
+  RemoteStorage& storage_;
+};
+
+}  // namespace highwater::engine

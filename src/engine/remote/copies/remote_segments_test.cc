@@ -1,0 +1,270 @@
+// From a log into remote storage, and back into a follower's history, a repaired segment or lost epochs.
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "engine/log/storage/file_names.h"
+#include "engine/log/storage/tiered_log.h"
+#include "engine/remote/copies/test_uploader.h"
+#include "engine/replication/repair/segment_repair.h"
+#include "engine/test_node/test_rig.h"
+#include "machines/log/producer_snapshot.h"
+#include "protocol/records/control_records.h"
+
+namespace highwater::engine {
+namespace {
+
+using Until = RemoteCopies::HistoryQuery::Until;
+
+constexpr ProducerId aborter = 5;
+
+configs::TopicSettings tiered() {
+  configs::TopicSettings settings;
+  settings.segment_bytes = 5000;
+  settings.index_interval_bytes = 1000;
+  settings.retention_ms = -1;
+  settings.remote_storage = true;
+  return settings;
+}
+
+std::string file_at(Offset base, std::string_view kind) { return "/data/topic-0/" + offset_file_name(base, kind); }
+LogStore& log_of(TestNode& node) { return node.host().find(test_partition())->store(); }
+
+io::Task<void> lead_in(TestNode& node, Epoch epoch, configs::TopicSettings settings = tiered()) {
+  Assignment assignment = test_assignment(test_partition());
+  assignment.leader_epoch = epoch;
+  node.host().assign(std::move(assignment), settings);
+  co_await node.router().settled();
+}
+
+// Segments begin at 0, 4, 8, 13 and 17. Epoch 2 begins at 6. A transaction writes offset 2 and is aborted at 9. The
+// other records are from producer 77, with their offsets as timestamps.
+io::Task<void> write_log(TestNode& node) {
+  co_await node.start(1, 0);
+  for (std::int32_t offset = 0, sequence = 0; offset < 20; ++offset) {
+    if (offset == 6) co_await lead_in(node, 2);
+    records::BatchOptions options{.producer_id = aborter, .producer_epoch = 0, .transactional = true};
+    std::vector<AppendPart> parts{{test_partition(), {}, {.verification = Verification::waived}}};
+    if (offset == 9) {
+      parts[0].records = Slice::copy_of(records::end_txn_batch(options, records::ControlType::abort, 0, 9));
+      parts[0].right.origin = records::AppendOrigin::coordinator;
+    } else {
+      options.base_sequence = 0;
+      if (offset != 2) options = {.producer_id = 77, .producer_epoch = 0, .base_sequence = sequence++};
+      parts[0].records = test_batch({std::string(1000, 'x')}, node.reactor().wall_now().ms + offset, options);
+    }
+    const auto outcomes = co_await node.router().append(std::move(parts), AppendOptions());
+    REQUIRE(outcomes.front().error == ErrorCode::none);
+  }
+  REQUIRE(log_of(node).closed_segment_at(9)->end == 13);
+}
+
+struct Tiered {
+  explicit Tiered(TestNode& node) : remote(machine_of(node).world()), uploader(node, remote) {}
+  TestRemote remote;
+  TestUploader uploader;
+};
+
+io::Task<void> prepare_without_files(TestNode& node) {
+  co_await write_log(node);
+  UploadSources sources(node.reactor(), node.host().hosted());
+  io::sim::Disk& disk = disk_of(node);
+  const auto offsets = disk.content(file_at(8, suffix::index));
+  const auto times = disk.content(file_at(8, suffix::time_index));
+  const auto aborted = disk.content(file_at(8, suffix::txn_index));
+  const auto producers = disk.content(file_at(13, suffix::snapshot));
+  for (int round = 0; round < 2; ++round) {
+    const auto source = co_await sources.prepare(test_partition(), 9);
+    REQUIRE(source.has_value());
+    CHECK(source->span.base == 8);
+    CHECK(source->epochs == std::vector<log::EpochEntry>{{2, 8}});
+    CHECK(as_text(source->leader_epochs.view()) == "0\n2\n0 0\n2 6\n");
+    CHECK(as_text(source->offset_index.view()) == offsets);
+    CHECK(as_text(source->time_index.view()) == times);
+    CHECK(as_text(source->transaction_index.value().view()) == aborted);
+    CHECK(as_text(source->producer_snapshot.view()) == producers);
+    for (const std::string_view kind : {suffix::index, suffix::time_index, suffix::txn_index, suffix::snapshot})
+      for (const Offset base : {4, 8, 13}) disk.put(file_at(base, kind), "damaged");
+  }
+  const auto first = co_await sources.prepare(test_partition(), 0);
+  CHECK_FALSE(first.value().transaction_index.has_value());
+  const auto active = co_await sources.prepare(test_partition(), 17);
+  CHECK_FALSE(active.has_value());
+}
+
+// KAFKA-17801
+TEST_CASE("an upload gets the right indexes and snapshot even if their files are damaged") {
+  Rig(1, tiered()).run(prepare_without_files);
+}
+
+struct Suspects final : DamageListener {
+  void on_suspect(const TopicPartition& /*partition*/, Offset segment) override { last = segment; }
+  Offset last = no_offset;
+};
+
+io::Task<RepairResult> repair_segment(TestNode& node, Offset base) {
+  SegmentTargets targets(node.reactor(), node.host().hosted());
+  const metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
+  PeerReader peers(node.reactor(), image, {});
+  const SegmentTarget target =
+      targets.of_open_log(*targets.find_online(test_partition()), *SegmentAccess(log_of(node)).find(base));
+  ScanObserver observer;
+  auto damage = co_await targets.find_damage(target, observer);
+  REQUIRE_FALSE(damage.value().empty());
+  SegmentRepair repair(node.reactor(), targets, peers, target);
+  auto result = co_await repair.run(std::move(*damage));
+  co_return result;
+}
+
+io::Task<void> repair_from_remote(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  const std::string path = file_at(4, suffix::log);
+  const auto sound = disk_of(node).content(path);
+  Suspects suspects;
+  node.host().hosted().set_damage_listener(&suspects);
+  disk_of(node).flip_bit(path, 2500, 0);
+  co_await tier.uploader.upload_all();
+  node.host().hosted().set_damage_listener(nullptr);
+  CHECK(log_of(node).uploaded_end() == 4);
+  CHECK(suspects.last == 4);
+  RepairResult result = co_await repair_segment(node, 4);
+  CHECK(result.outcome == RepairResult::Outcome::no_good_copy);
+  CHECK(result.problem == "remote storage: __remote_log_metadata lists no segment with offset 6");
+
+  disk_of(node).flip_bit(path, 2500, 0);
+  co_await tier.uploader.upload_all();
+  CHECK(log_of(node).uploaded_end() == 17);
+  disk_of(node).flip_bit(path, 2500, 0);
+  const std::string key = main_path({"topic", test_partition(), 4, Uuid::from_halves(1, 2), ""}) + ".log";
+  tier.remote.bucket.damage(key, 2600);
+  result = co_await repair_segment(node, 4);
+  CHECK(result.outcome == RepairResult::Outcome::no_good_copy);
+  CHECK(result.problem.contains(key));
+
+  tier.remote.bucket.objects().at(key) = Slice::copy_of(as_bytes(*sound));
+  result = co_await repair_segment(node, 4);
+  CHECK(result.outcome == RepairResult::Outcome::replaced);
+  CHECK(disk_of(node).content(path) == sound);
+}
+
+TEST_CASE("a damaged segment is not uploaded, and an uploaded one is repaired from remote storage") {
+  Rig(1, tiered()).run(repair_from_remote);
+}
+
+// The offset of producer 77's last batch, and where the aborter's open transaction begins.
+std::pair<Offset, Offset> producers_in(const RemoteHistory& history) {
+  log::ProducerTable table;
+  REQUIRE(log::load_snapshot(history.producers.view(), history.end, {}, 0, table).has_value());
+  return {table.find(77)->last_offset(), table.first_undecided_offset().value_or(no_offset)};
+}
+
+io::Task<Result<RemoteHistory>> history_until(TestNode& node, Offset end, Epoch epoch, Until until) {
+  return node.host().hosted().remote_copies()->read_history({test_partition(), 0, end, epoch, until});
+}
+
+io::Task<void> read_histories(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  co_await tier.uploader.upload_all();
+  auto history = co_await history_until(node, 6, 0, Until::segment_end);
+  CHECK(history.value().end == 8);
+  CHECK(history->epochs.checkpoint_text() == "0\n2\n0 0\n2 6\n");
+  CHECK(producers_in(*history) == std::pair<Offset, Offset>(7, 2));
+  history = co_await history_until(node, 6, 0, Until::end);
+  CHECK(history.value().end == 6);
+  CHECK(history->epochs.checkpoint_text() == "0\n1\n0 0\n");
+  CHECK(producers_in(*history) == std::pair<Offset, Offset>(5, 2));
+  history = co_await history_until(node, 2, 0, Until::end);
+  CHECK(producers_in(history.value()) == std::pair<Offset, Offset>(1, no_offset));
+  history = co_await history_until(node, 11, 2, Until::end);
+  CHECK(producers_in(history.value()) == std::pair<Offset, Offset>(10, no_offset));
+  history = co_await history_until(node, 11, 1, Until::end);
+  CHECK(history.error().text == "__remote_log_metadata lists no segment with offset 10");
+}
+
+// KAFKA-15241
+TEST_CASE("a follower can continue at any remote offset of the leader's history") {
+  Rig(1, tiered()).run(read_histories);
+}
+
+io::Task<void> restore_snapshot(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  co_await tier.uploader.upload_all();
+  TieredLog tiered_log(log_of(node));
+  const bool is_dropped = co_await tiered_log.drop_local(4);
+  REQUIRE(is_dropped);
+  co_await log_of(node).remove_below_start();
+  const std::string path = file_at(4, suffix::snapshot);
+  const auto sound = disk_of(node).content(path);
+  REQUIRE(disk_of(node).erase(path));
+  tier.remote.bucket.set_script([](io::sim::ObjectOperation, std::string_view) { return io::sim::ObjectFault::fail; });
+  auto source = co_await tier.uploader.sources.prepare(test_partition(), 8);
+  CHECK(source.error().text.starts_with(path));
+  co_await pause(node, Duration::from_seconds(5));
+  CHECK_FALSE(disk_of(node).content(path).has_value());
+
+  tier.remote.bucket.set_script([](io::sim::ObjectOperation, std::string_view) { return io::sim::ObjectFault::none; });
+  co_await pause(node, Duration::from_seconds(5));
+  CHECK(disk_of(node).content(path) == sound);
+  source = co_await tier.uploader.sources.prepare(test_partition(), 8);
+  CHECK(source.value().transaction_index.has_value());
+}
+
+TEST_CASE("uploads wait until the lost snapshot at the local start has come back from remote storage") {
+  Rig(1, tiered()).run(restore_snapshot);
+}
+
+// As Apache Kafka leaves a log whose epoch file was lost.
+io::Task<void> restart_without_epochs(TestNode& node, Offset local_start) {
+  Assignment following = test_assignment(test_partition());
+  following.leader = 2;
+  following.leader_epoch = 3;
+  node.host().assign(std::move(following), tiered());
+  auto restarted = node.cores().call<ErrorCode>(0, 0, [&node, local_start](Reply<ErrorCode> reply) {
+    node.host().restart(test_partition(), RemoteHistory{0, local_start}, std::move(reply));
+  });
+  const ErrorCode error = co_await std::move(restarted);
+  REQUIRE(error == ErrorCode::none);
+  co_await lead_in(node, 4);
+  REQUIRE(log_of(node).lacks_remote_epochs());
+  co_await pause(node, Duration::from_seconds(3));
+}
+
+io::Task<void> restore_epochs(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  co_await tier.uploader.upload_all();
+  co_await restart_without_epochs(node, 13);
+  CHECK(log_of(node).admission().epochs().checkpoint_text() == "0\n3\n0 0\n2 6\n4 13\n");
+  CHECK(log_of(node).start() == 0);
+}
+
+io::Task<void> keep_start_before_gap(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  co_await tier.uploader.upload_all();
+  co_await restart_without_epochs(node, 20);
+  CHECK(log_of(node).start() == 0);
+}
+
+io::Task<void> correct_start(TestNode& node) {
+  co_await write_log(node);
+  const Tiered tier(node);
+  co_await restart_without_epochs(node, 13);
+  CHECK(log_of(node).start() == 13);
+}
+
+TEST_CASE("lost epochs come back from remote storage, and the start moves only if nothing is there") {
+  Rig(1, tiered()).run(restore_epochs);
+  Rig(1, tiered()).run(keep_start_before_gap);
+  Rig(1, tiered()).run(correct_start);
+}
+
+}  // namespace
+}  // namespace highwater::engine

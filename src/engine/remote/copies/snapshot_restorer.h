@@ -1,0 +1,39 @@
+// Restores the producer snapshot of the first local segment from remote storage, for the logs of one core that have
+// lost it (engine/log/storage/tiered_log.h). Apache Kafka goes on without it, and forgets the transactions that it
+// names.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "engine/remote/copies/remote_segments.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/log.h"
+#include "foundation/base/result.h"
+#include "foundation/base/time.h"
+#include "io/reactor.h"
+#include "io/task.h"
+
+namespace highwater::engine {
+
+class SnapshotRestorer {
+ public:
+  SnapshotRestorer(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, RemoteSegments& segments);
+
+ private:
+  io::Task<void> run();
+  // True if the snapshot is sound now. False: try again soon.
+  io::Task<Result<bool>> restore(TopicPartition id);
+  HostedPartition* find_unchecked(const TopicPartition& id) const;
+
+  io::Reactor& reactor_;
+  Logger logger_;
+  HostedPartitions& partitions_;
+  RemoteSegments& segments_;
+  std::map<TopicPartition, Instant> sound_until_;  // of the logs that were unchecked in the last round
+  std::set<TopicPartition> failed_;                // in the last round; already logged
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

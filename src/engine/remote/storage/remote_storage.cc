@@ -1,0 +1,111 @@
+#include "engine/remote/storage/remote_storage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/remote/storage/segment_objects.h"
+#include "engine/remote/storage/segment_reader.h"
+#include "engine/remote/storage/segment_uploader.h"
+#include "foundation/base/check.h"
+
+namespace highwater::engine {
+
+struct RemoteStorage::Body {
+  Body(SegmentObjects shared, std::size_t cores)
+      : objects(std::move(shared)),
+        uploader(objects, objects.settings.upload_bytes_per_second.transform([cores](std::int64_t rate) {
+          return std::max<std::int64_t>(1, rate / static_cast<std::int64_t>(cores));
+        })),
+        reader(objects, cores) {}
+
+  SegmentObjects objects;
+  SegmentUploader uploader;
+  SegmentReader reader;
+};
+
+RemoteStorage::RemoteStorage(io::Reactor& reactor, const RemoteStorageDeps& deps,
+                             const configs::ObjectFormatSettings& settings, std::size_t cores)
+    : body_(
+          std::make_unique<Body>(SegmentObjects{reactor, deps.open_store(reactor), deps.key_pairs, settings}, cores)) {
+  HW_CHECK(settings.active_key_pair.empty() || (deps.key_pairs && deps.key_pairs->contains(settings.active_key_pair)));
+}
+
+RemoteStorage::~RemoteStorage() = default;
+
+io::Task<io::ObjectResult<UploadedSegment>> RemoteStorage::upload(SegmentUpload upload) {
+  return body_->uploader.upload(std::move(upload));
+}
+
+io::Task<io::ObjectResult<>> RemoteStorage::remove(RemoteSegmentKey segment) {
+  const SegmentObjects& objects = body_->objects;
+  forget(segment);
+  for (const SegmentObject object : {SegmentObject::log, SegmentObject::indexes, SegmentObject::manifest}) {
+    const std::string key = objects.key(segment, object);
+    const std::string recorded = objects.recorded_key(segment, object);
+    auto removed = co_await objects.store->remove(key);
+    // The recorded prefix differs after key.prefix was changed. A record cannot have another object removed.
+    if (removed && recorded != key && recorded.ends_with(main_path(segment).append(object_suffix(object))))
+      removed = co_await objects.store->remove(recorded);
+    if (!removed) co_return removed;
+  }
+  co_return io::ObjectResult<>();
+}
+
+io::Task<io::ObjectResult<std::vector<Slice>>> RemoteStorage::read(RemoteSegmentKey segment, std::uint64_t position,
+                                                                   std::size_t size) {
+  std::vector<Slice> slices;
+  while (size > 0) {
+    auto piece = co_await body_->reader.read_piece(segment, position);
+    if (!piece) co_return std::unexpected(piece.error());
+    if (piece->bytes.empty()) break;
+    const Slice part = piece->bytes.part(0, std::min(size, piece->bytes.size()));
+    const bool pins_much = piece->pinned_bytes - part.size() > plain_piece_bytes;
+    slices.push_back(pins_much ? Slice::copy_of(part.view()) : part);
+    position += part.size();
+    size -= part.size();
+  }
+  co_return slices;
+}
+
+io::Task<io::ObjectResult<Slice>> RemoteStorage::read_index(RemoteSegmentKey segment, RemoteIndex index) {
+  return body_->reader.read_index(std::move(segment), index);
+}
+
+void RemoteStorage::forget(const RemoteSegmentKey& segment) { body_->reader.forget(segment); }
+
+std::string RemoteStorage::object_name(const RemoteSegmentKey& segment, SegmentObject object) const {
+  return body_->objects.store->name_of(body_->objects.recorded_key(segment, object));
+}
+
+io::Task<io::ObjectResult<SegmentListing>> RemoteStorage::list(std::string folder, std::string after) {
+  const std::string& prefix = body_->objects.settings.key_prefix;
+  auto page = co_await body_->objects.store->list(prefix + folder, std::move(after));
+  if (!page) co_return std::unexpected(page.error());
+  SegmentListing listing;
+  for (const std::string_view key : page->keys) {
+    auto segment = key.starts_with(prefix) ? parse_object_key(key.substr(prefix.size())) : std::nullopt;
+    if (segment && (listing.segments.empty() || listing.segments.back() != *segment))
+      listing.segments.push_back(std::move(*segment));
+  }
+  if (!page->is_complete && !page->keys.empty()) listing.next = page->keys.back();
+  co_return listing;
+}
+
+io::Task<io::ObjectResult<>> RemoteStorage::probe() {
+  // No topic's name begins so, which keeps the listing short.
+  const auto listing = co_await list("(probe)", "");
+  if (!listing) co_return std::unexpected(listing.error());
+  co_return io::ObjectResult<>();
+}
+
+io::Future<io::ObjectResult<Slice>> RemoteStorage::compute(io::ObjectStore::Computation work) {
+  return body_->objects.store->compute(std::move(work));
+}
+
+RemoteStorageStats RemoteStorage::stats() const {
+  RemoteStorageStats stats = body_->reader.stats();
+  stats.bytes_uploaded = body_->uploader.bytes_uploaded();
+  return stats;
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,107 @@
+// Segments in an object store, in the format of Aiven's plug-in (docs/formats/tiered-storage.md). One per core. It
+// knows nothing of __remote_log_metadata. Every call ends in bounded time, and its task may be destroyed at any point,
+// but must not be resumed after this is destroyed. Errors name the object.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/remote/storage/object_keys.h"
+#include "foundation/base/slice.h"
+#include "io/file.h"
+#include "io/object_store.h"
+#include "io/task.h"
+#include "machines/configs/tiering_settings.h"
+
+namespace highwater::engine {
+
+class KeyPairs;
+
+// What the program or the simulator supplies.
+struct RemoteStorageDeps {
+  io::ObjectStoreFactory open_store;
+  std::shared_ptr<const KeyPairs> key_pairs;  // null without encryption
+};
+
+struct SegmentUpload {
+  RemoteSegmentKey segment;  // without custom metadata
+  Offset end_offset = 0;     // inclusive
+  io::File* log = nullptr;   // open until the task has ended or is destroyed
+  std::uint64_t log_bytes = 0;
+  // The content of Kafka's files.
+  Slice offset_index;
+  Slice time_index;
+  Slice producer_snapshot;
+  Slice leader_epochs;
+  std::optional<Slice> transaction_index;
+};
+
+struct UploadedSegment {
+  std::string custom_metadata;  // empty: the record's field is null
+  std::uint64_t stored_bytes = 0;
+};
+
+struct SegmentListing {
+  std::vector<RemoteSegmentKey> segments;  // those with at least one object; one may recur on the next page
+  std::string next;                        // the `after` of the next page; empty on the last
+};
+
+struct RemoteStorageStats {
+  std::uint64_t cached_bytes = 0;   // chunks, indexes and manifests
+  std::uint64_t loading_bytes = 0;  // reserved for requests under way
+  std::uint64_t cache_hits = 0;
+  std::uint64_t cache_misses = 0;
+  std::uint64_t bytes_downloaded = 0;
+  std::uint64_t bytes_uploaded = 0;
+};
+
+class RemoteStorage {
+ public:
+  // Sends nothing. The budgets of `settings` are divided by `cores`.
+  RemoteStorage(io::Reactor& reactor, const RemoteStorageDeps& deps, const configs::ObjectFormatSettings& settings,
+                std::size_t cores);
+  ~RemoteStorage();
+  RemoteStorage(const RemoteStorage&) = delete;
+  RemoteStorage& operator=(const RemoteStorage&) = delete;
+
+  // Writes `log`, `indexes` and `rsm-manifest`. Checks the framing, checksum and offsets of every batch as it goes, so
+  // a damaged segment never becomes an object: `source_error`. Holds one chunk and one S3 part in memory; the caller
+  // limits the uploads under way. After a failure, call remove().
+  io::Task<io::ObjectResult<UploadedSegment>> upload(SegmentUpload upload);
+  // Succeeds if the objects do not exist.
+  io::Task<io::ObjectResult<>> remove(RemoteSegmentKey segment);
+
+  // `size` bytes of the segment file from `position` on, fewer only at its end. Usually one or two slices, which are
+  // cut without regard to batches. They keep at most 2 MiB more alive than they show. What follows is prefetched. Only
+  // encryption protects these bytes: check the batches, and call forget() if they are damaged.
+  io::Task<io::ObjectResult<std::vector<Slice>>> read(RemoteSegmentKey segment, std::uint64_t position,
+                                                      std::size_t size);
+  // The whole file; checked if Highwater wrote it or it is encrypted. Empty if the segment has no transaction index,
+  // which takes only the manifest.
+  io::Task<io::ObjectResult<Slice>> read_index(RemoteSegmentKey segment, RemoteIndex index);
+  // Drops all that is cached of the segment.
+  void forget(const RemoteSegmentKey& segment);
+  // For messages, such as s3://bucket/orders-ID/0/00000000000000000000-ID.log.
+  std::string object_name(const RemoteSegmentKey& segment, SegmentObject object) const;
+
+  // A page of the segments under the configured prefix and `folder`, which is empty or a partition_folder(). Other
+  // objects are skipped. Begin with an empty `after`.
+  io::Task<io::ObjectResult<SegmentListing>> list(std::string folder, std::string after);
+  // Whether the store answers and accepts the credentials. Writes nothing.
+  io::Task<io::ObjectResult<>> probe();
+
+  // See io::ObjectStore::compute.
+  io::Future<io::ObjectResult<Slice>> compute(io::ObjectStore::Computation work);
+  RemoteStorageStats stats() const;
+
+ private:
+  struct Body;
+  std::unique_ptr<Body> body_;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,68 @@
+// Tiered storage on one core: follows the metadata to learn which replicas are tiered, and polls each of them once per
+// task interval. Destroy it before the ReplicaManager. Kafka: RemoteLogManager.
+//
+// The objects of a deleted topic are removed by the leaders of its partitions. In case there was none, or it stopped,
+// the leader of each partition of `__remote_log_metadata` also looks for segments of topics that no longer exist. Only
+// what that topic names is ever deleted, so several clusters may share a prefix.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "engine/remote/tiering/partition_stats.h"
+#include "engine/routing/cores.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/log.h"
+#include "link/security.h"
+#include "machines/configs/topic_settings.h"
+#include "machines/tiering/segment_index.h"
+
+namespace highwater::engine {
+
+class ControllerChannel;
+class MetadataPublisher;
+class RemoteStorage;
+class ReplicaManager;
+
+class RemoteLogManager final : public tiering::IndexSource {
+ public:
+  struct Deps {
+    Cores& cores;
+    CoreIndex self;
+    MetadataPublisher& publisher;
+    ReplicaManager& replicas;
+    ControllerChannel& controller;
+    RemoteStorage& storage;
+    Logger logger;
+  };
+  struct Options {
+    NodeId node_id = no_node;
+    configs::ConfigMap broker_configs;  // static and valid
+    std::string listener;               // inter.broker.listener.name
+    link::Security security = {};
+  };
+  RemoteLogManager(Deps deps, Options options);
+  ~RemoteLogManager() override;
+  RemoteLogManager(const RemoteLogManager&) = delete;
+  RemoteLogManager& operator=(const RemoteLogManager&) = delete;
+
+  // Once the broker is registered and its replicas are assigned.
+  void begin(BrokerEpoch epoch);
+  // Abandons the work under way and closes the connections. No index is found afterwards.
+  void stop();
+
+  const tiering::SegmentIndex* find_index(const TopicPartition& partition) const override;
+  // Nothing unless the partition is tiered, or its remote segments are being deleted.
+  std::optional<TieredPartitionStats> stats(const TopicPartition& partition) const;
+  const TieringCounters& counters() const { return counters_; }
+
+ private:
+  class Driver;
+  Deps deps_;
+  Options options_;
+  TieringCounters counters_;
+  std::unique_ptr<Driver> driver_;  // between begin() and stop()
+};
+
+}  // namespace highwater::engine

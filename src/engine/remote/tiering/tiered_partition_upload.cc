@@ -1,0 +1,132 @@
+// The uploads of a TieredPartition.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "engine/remote/tiering/tiered_partition.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "foundation/base/planted.h"
+#include "machines/controller/random_id.h"
+
+namespace highwater::engine {
+
+namespace {
+
+// Each failed upload leaves one, and they cannot be deleted while the store is down.
+constexpr std::size_t unfinished_max = 1000;
+
+tiering::RemoteSegment describe(const UploadSource& source) {
+  tiering::RemoteSegment segment;
+  segment.base_offset = source.span.base;
+  segment.last_offset = source.span.end - 1;
+  segment.max_timestamp_ms = source.max_timestamp_ms;
+  segment.size_bytes = static_cast<std::int32_t>(source.span.size_bytes);
+  segment.is_txn_index_empty = !source.transaction_index.has_value();
+  segment.epochs = source.epochs;
+  return segment;
+}
+
+SegmentUpload upload_of(RemoteSegmentKey key, const UploadSource& source) {
+  return {std::move(key),           source.span.end - 1,  source.log.get(),
+          source.span.size_bytes,   source.offset_index,  source.time_index,
+          source.producer_snapshot, source.leader_epochs, source.transaction_index};
+}
+
+}  // namespace
+
+std::optional<Offset> TieredPartition::next_upload(const Leading& leader) {
+  const LogStore& store = leader.partition.store();
+  if (store.settings().remote_copy_disabled) return std::nullopt;
+  const Offset offset = upload_position(leader.index, leader.log);
+  const std::optional<LogStore::SegmentSpan> span = store.closed_segment_at(offset);
+  return span.has_value() && span->end <= leader.partition.last_stable_offset() ? std::optional(offset) : std::nullopt;
+}
+
+TieredPartition::Step TieredPartition::upload_next() {
+  const auto find_next = [this] { return leading().and_then(next_upload); };
+  Result<void> done;
+  if (!uploaded_.has_value()) {
+    if (!find_next().has_value()) co_return false;
+    const WorkSlots::Slot slot = co_await shared_.uploads.take();
+    co_await wait_for_quota();
+    const std::optional<Offset> offset = find_next();
+    if (!offset.has_value()) co_return false;
+    ++stats_.copy_requests;
+    ++shared_.counters.copy_requests;
+    done = co_await upload(*offset);
+  }
+  if (done.has_value()) done = co_await finish_upload();
+  if (const std::optional<Leading> leader = leading()) update_leader(*leader);
+  if (done.has_value()) co_return true;
+  ++stats_.copy_errors;
+  ++shared_.counters.copy_errors;
+  co_return std::unexpected(done.error());
+}
+
+io::Task<void> TieredPartition::wait_for_quota() {
+  constexpr Duration longest_pause = Duration::from_ms(500);  // the quota may be raised meanwhile
+  for (;;) {
+    const Instant now = shared_.reactor.now();
+    const Duration pause = std::min(shared_.upload_quota.pause(now), longest_pause);
+    if (pause == Duration{}) co_return;
+    if (now >= shared_.next_quota_notice) {
+      shared_.next_quota_notice = now + Duration::from_seconds(600);
+      shared_.logger.info("Uploads wait for remote.log.manager.copy.max.bytes.per.second");
+    }
+    shared_.counters.copy_throttle_ms += static_cast<std::uint64_t>(pause.ms());
+    co_await shared_.reactor.sleep_until(now + pause);
+  }
+}
+
+// After a failure the objects are left to settle_abandoned().
+io::Task<Result<void>> TieredPartition::upload(Offset offset) {
+  const LogStore& store = leading()->partition.store();
+  if (!store.admission().epochs().epoch_at(offset).has_value())
+    co_return failure(fmt::format("the records at offset {} have no leader epoch, so they cannot be uploaded", offset));
+  if (index().unfinished().size() >= unfinished_max)
+    co_return failure(fmt::format("uploads wait until {} unfinished segments are deleted", unfinished_max));
+  shared_.upload_quota.record(store.closed_segment_at(offset)->size_bytes, shared_.reactor.now());
+  const Result<UploadSource> source = co_await shared_.sources.prepare(name_.id, offset);
+  if (!source.has_value()) co_return std::unexpected(source.error());
+  tiering::RemoteSegment segment = describe(*source);
+  segment.id = controller::random_id(shared_.reactor.random());
+  segment.broker = shared_.barrier.broker;
+  segment.event_timestamp_ms = shared_.reactor.wall_now().ms;
+  const Result<void> started = co_await record(segment);
+  if (!started.has_value()) co_return started;
+
+  const auto stored = co_await shared_.storage.upload(upload_of(key_of(segment), *source));
+  if (!stored.has_value() && !HW_PLANTED("finished_after_failed_upload")) {
+    const bool is_local = stored.error().kind == io::ObjectError::Kind::source_error;
+    if (is_local) shared_.replicas.hosted().report_suspect(name_.id, segment.base_offset);
+    co_return failure(stored.error().text);
+  }
+  const std::string custom = stored.value_or(UploadedSegment()).custom_metadata;
+  if (std::cmp_greater(custom.size(), shared_.settings.custom_metadata_max_bytes))
+    co_return failure(fmt::format("custom metadata of {} bytes exceeds remote.log.metadata.custom.metadata.max.bytes",
+                                  custom.size()));
+  if (!custom.empty()) segment.custom_metadata = custom;
+  uploaded_ = std::move(segment);
+  co_return Result<void>();
+}
+
+io::Task<Result<void>> TieredPartition::finish_upload() {
+  const Result<void> written = co_await record(update_of(*uploaded_, tiering::SegmentState::copy_finished));
+  if (!written.has_value()) co_return written;
+  if (!is_loaded()) co_return failure("its metadata is being loaded again");
+  const tiering::RemoteSegment segment = *std::exchange(uploaded_, std::nullopt);
+  const RemoteSegmentKey key = key_of(segment);
+  const std::string name = shared_.storage.object_name(key, SegmentObject::log);
+  const tiering::RemoteSegment* recorded = index().find(segment.id);
+  if (recorded != nullptr && recorded->state == tiering::SegmentState::copy_finished) {
+    stats_.copy_bytes += static_cast<std::uint64_t>(segment.size_bytes);
+    shared_.counters.copy_bytes += static_cast<std::uint64_t>(segment.size_bytes);
+    shared_.logger.info("Copied offsets {} to {} of {} to {}", segment.base_offset, segment.last_offset, label_, name);
+    co_return Result<void>();
+  }
+  // Another broker has given the copy up, and may have deleted the objects before they were written.
+  const auto removed = co_await shared_.storage.remove(key);
+  co_return failure(removed.has_value() ? fmt::format("{} was deleted during its upload", name) : removed.error().text);
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,72 @@
+#include "engine/replication/fetcher/fetch_session.h"
+
+#include <doctest/doctest.h>
+
+namespace highwater::engine {
+namespace {
+
+constexpr TopicPartition first{Uuid::from_halves(1, 1), 0};
+constexpr TopicPartition second{Uuid::from_halves(1, 1), 1};
+constexpr TopicPartition other{Uuid::from_halves(2, 2), 0};
+
+messages::FetchRequest next_request(FetchSession& session) {
+  messages::FetchRequest request;
+  session.fill(request);
+  return request;
+}
+
+TEST_CASE("a request names what changed since the one before") {
+  FetchSession session(100);
+  session.put(first, {.leader_epoch = 3, .offset = 7, .last_epoch = 2, .log_start = 1});
+  session.put(second, {});
+  session.put(other, {});
+  messages::FetchRequest request = next_request(session);
+  CHECK(request.session_epoch == 0);
+  REQUIRE(request.topics.size() == 2);
+  REQUIRE(request.topics[0].partitions.size() == 2);
+  const auto& asked = request.topics[0].partitions[0];
+  CHECK(asked.current_leader_epoch == 3);
+  CHECK(asked.fetch_offset == 7);
+  CHECK(asked.last_fetched_epoch == 2);
+  CHECK(asked.log_start_offset == 1);
+  CHECK(asked.partition_max_bytes == 100);
+
+  session.on_answer(5);
+  session.put(first, {.leader_epoch = 3, .offset = 8, .last_epoch = 2, .log_start = 1});
+  session.put(second, {});  // the same as before
+  session.remove(other);
+  request = next_request(session);
+  CHECK(request.session_id == 5);
+  CHECK(request.session_epoch == 1);
+  REQUIRE(request.topics.size() == 1);
+  REQUIRE(request.topics[0].partitions.size() == 1);
+  CHECK(request.topics[0].partitions[0].fetch_offset == 8);
+  REQUIRE(request.forgotten_topics_data.size() == 1);
+  CHECK(request.forgotten_topics_data[0].topic_id == other.topic_id);
+
+  session.on_answer(5);
+  request = next_request(session);
+  CHECK(request.session_epoch == 2);
+  CHECK(request.topics.empty());
+  CHECK(request.forgotten_topics_data.empty());
+}
+
+TEST_CASE("without a session every request names everything") {
+  FetchSession session(100);
+  session.put(first, {});
+  next_request(session);
+  session.on_answer(5);
+  session.restart();
+  messages::FetchRequest request = next_request(session);
+  CHECK(request.session_id == 5);  // closed by the new one
+  CHECK(request.session_epoch == 0);
+  CHECK(request.topics.size() == 1);
+  session.on_answer(0);
+  request = next_request(session);
+  CHECK(request.session_id == 0);
+  CHECK(request.session_epoch == 0);
+  CHECK(request.topics.size() == 1);
+}
+
+}  // namespace
+}  // namespace highwater::engine

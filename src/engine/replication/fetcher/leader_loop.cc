@@ -1,0 +1,307 @@
+#include "engine/replication/fetcher/leader_loop.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "foundation/base/planted.h"
+#include "link/call.h"
+#include "protocol/api/versions.h"
+#include "protocol/messages/fetch_request.h"
+
+namespace highwater::engine {
+
+namespace {
+
+using messages::FetchRequest;
+using messages::FetchResponse;
+
+constexpr std::int16_t lowest_fetch_version = 13;  // topic ids; every broker without ZooKeeper has it
+constexpr Duration first_pause = Duration::from_ms(5);
+constexpr std::uint32_t doublings_max = 16;
+// So much may be in memory or in the page cache before the loop waits for the disk.
+constexpr std::size_t ahead_max = std::size_t{32} << 20;
+constexpr Duration throttled_pause_max = Duration::from_ms(1000);  // then the rate may be another
+// How long an idle poll may still end by itself when a partition comes.
+constexpr Duration patience = Duration::from_ms(5);
+
+}  // namespace
+
+LeaderLoop::LeaderLoop(FetcherShared& shared, NodeId leader)
+    : shared_(shared),
+      reactor_(shared.reactor()),
+      leader_(leader),
+      logger_(shared.logger.named("kafka.server.ReplicaFetcherThread",
+                                  fmt::format("[ReplicaFetcher replicaId={}, leaderId={}, fetcherId={}] ",
+                                              shared.options.node_id, leader, shared.self))),
+      session_(shared.options.partition_bytes_max),
+      tasks_(reactor_.ready()) {}
+
+LeaderLoop::~LeaderLoop() {
+  if (channel_ != nullptr) channel_->close();
+}
+
+void LeaderLoop::begin() {
+  if (std::exchange(running_, true)) return;
+  tasks_.spawn(run());
+}
+
+void LeaderLoop::follow(const Partition& partition) {
+  const TopicPartition& id = partition.identity().id;
+  const auto [place, is_new] = followed_.try_emplace(id);
+  Followed& followed = place->second;
+  make_due(id, followed);
+  if (!is_new && followed.epoch == partition.leader_epoch()) return;
+  followed.epoch = partition.leader_epoch();
+  followed.failures = 0;
+  has_newcomers_ = true;
+  end_rest(id, followed);
+  wake();
+  if (has_leader_a_new_life()) {
+    // A machine that lost its power never says that the connection is gone: an answer would be waited for half a
+    // minute.
+    is_interrupted_ = is_asking_;
+    shared_.peers.hang_up(leader_, shared_.options.listener);
+  } else if (is_asking_ && is_idle_ && !is_interrupted_) {
+    tasks_.spawn(interrupt(request_));
+  }
+}
+
+void LeaderLoop::leave(const TopicPartition& id) {
+  const auto followed = followed_.find(id);
+  if (followed == followed_.end()) return;
+  end_rest(id, followed->second);
+  followed_.erase(followed);
+  session_.remove(id);
+  if (followed_.empty()) due_.clear();
+}
+
+void LeaderLoop::make_due(const TopicPartition& id) {
+  const auto followed = followed_.find(id);
+  if (followed != followed_.end()) make_due(id, followed->second);
+}
+
+void LeaderLoop::make_due(const TopicPartition& id, Followed& followed) {
+  if (!std::exchange(followed.is_due, true)) due_.push_back(id);
+}
+
+Partition* LeaderLoop::find(const TopicPartition& id) {
+  const auto followed = followed_.find(id);
+  if (followed == followed_.end()) return nullptr;
+  Partition* const partition = shared_.host.find(id);
+  return partition != nullptr && partition->follows(leader_, followed->second.epoch) ? partition : nullptr;
+}
+
+io::Task<void> LeaderLoop::run() {
+  for (;;) {
+    end_rests();
+    if (due_.empty() && session_.empty()) {
+      const Instant next = resting_.empty() ? Instant::never() : resting_.begin()->first;
+      co_await sleep_until(next);
+      continue;
+    }
+    const bool connected = co_await connect();
+    if (!connected) {
+      leave_others();
+      co_await fail("cannot be reached");
+      continue;
+    }
+    co_await settle();
+    if (!session_.empty()) co_await fetch();
+  }
+}
+
+io::Task<bool> LeaderLoop::connect() {
+  if (channel_ != nullptr && channel_->usable()) co_return true;
+  session_.restart();
+  const metadata::BrokerImage* const broker = shared_.image->find_broker(leader_);
+  const metadata::ListenerImage* const place =
+      broker == nullptr ? nullptr : broker->find_listener(shared_.options.listener);
+  if (place == nullptr) co_return false;  // the metadata will tell
+  shared_.peers.place(leader_, shared_.options.listener, {place->host, place->port});
+  leaders_life_ = broker->epoch;
+  auto dialled = co_await shared_.peers.channel(leader_, shared_.options.listener);
+  if (dialled.has_value()) channel_ = std::move(*dialled);
+  co_return dialled.has_value();
+}
+
+bool LeaderLoop::has_leader_a_new_life() {
+  const metadata::BrokerImage* const broker = shared_.image->find_broker(leader_);
+  if (broker == nullptr || !leaders_life_.has_value()) return false;
+  return std::exchange(leaders_life_, broker->epoch) != broker->epoch;
+}
+
+io::Task<void> LeaderLoop::let_disk_follow() {
+  while (!ahead_.empty()) {
+    const Ahead first = ahead_.front();
+    Partition* const partition = find(first.partition);
+    const bool is_done = partition == nullptr || partition->store().committed_end() >= first.end ||
+                         partition->store().end() < first.end || partition->store().disk().is_stalled;
+    if (!is_done && ahead_bytes_ <= ahead_max) break;
+    if (!is_done) {
+      co_await partition->committed(first.end);
+      continue;
+    }
+    ahead_bytes_ -= first.bytes;
+    ahead_.pop_front();
+  }
+}
+
+// Until everything that the next request acknowledges may be acknowledged.
+io::Task<void> LeaderLoop::settle() {
+  co_await let_disk_follow();
+  while (!due_.empty()) {
+    const TopicPartition id = due_.front();
+    const auto followed = followed_.find(id);
+    if (followed == followed_.end() || !followed->second.is_due) {
+      due_.pop_front();
+      continue;
+    }
+    Partition* const partition = find(id);
+    if (partition == nullptr) {
+      leave(id);
+    } else if (partition->take_copy_refusal() || partition->store().disk().is_stalled) {
+      rest_for(id, std::max(shared_.options.backoff_max, first_pause));
+    } else if (HW_PLANTED("cut_to_watermark") && !partition->has_caught_up() &&
+               partition->high_watermark() < partition->store().end()) {
+      co_await truncate(id, partition->high_watermark());
+    } else if (partition->may_fetch()) {
+      followed->second.is_due = false;
+      due_.pop_front();
+      ask_for(id, *partition);
+    } else {
+      co_await partition->committed(partition->fetch_position().offset);
+    }
+  }
+}
+
+// A replica that is in sync is never throttled: it would leave the in-sync set.
+void LeaderLoop::ask_for(const TopicPartition& id, const Partition& partition) {
+  quota::ReplicationThrottle& throttle = shared_.host.follower_throttle();
+  if (throttle.covers(id) && !partition.has_caught_up()) {
+    const Duration pause = throttle.pause(reactor_.now());
+    if (pause > Duration{}) return rest_for(id, std::min(pause, throttled_pause_max));
+  }
+  const FetchPosition place = partition.fetch_position();
+  session_.put(id, {.leader_epoch = partition.leader_epoch(),
+                    .offset = place.offset,
+                    .last_epoch = place.last_epoch,
+                    .log_start = place.log_start});
+}
+
+io::Task<void> LeaderLoop::fetch() {
+  const FetcherOptions& options = shared_.options;
+  const auto version = channel_->version_of(api::ApiKey::fetch, lowest_fetch_version, FetchRequest::highest_version);
+  if (!version.has_value()) co_return co_await fail("speaks no Fetch that names topics by id");
+  FetchRequest request;
+  if (api::fetch_has_replica_state(*version)) {
+    request.replica_state = {.replica_id = options.node_id, .replica_epoch = shared_.broker_epoch};
+  } else {
+    request.replica_id = options.node_id;
+  }
+  // About who is new the leader answers at once: an error or a log that differs should not wait for news.
+  Duration wait = std::exchange(has_newcomers_, false) ? Duration{} : options.wait_max;
+  if (!resting_.empty()) wait = std::clamp(resting_.begin()->first - reactor_.now(), Duration{}, wait);
+  request.max_wait_ms = static_cast<std::int32_t>(wait.ms());
+  request.min_bytes = options.min_bytes;
+  request.max_bytes = options.response_bytes_max;
+  session_.fill(request);
+
+  ++shared_.counters.fetches;
+  ++request_;
+  is_asking_ = true;
+  const link::CallOptions call{.extra_time = wait};
+  auto answer = co_await link::call<FetchResponse>(channel_, std::move(request), call);
+  is_asking_ = false;
+  if (std::exchange(is_interrupted_, false)) co_return;
+  if (!answer.has_value()) co_return co_await fail("does not answer");
+  const FetchResponse& response = answer->value;
+  const ErrorCode error = api::error_from_wire(response.error_code);
+  if (error != ErrorCode::none) {
+    session_.restart();
+    // The session was evicted, or the leader started anew.
+    if (error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch) co_return;
+    co_return co_await fail(api::error_name(error));
+  }
+  if (failures_ > 1) logger_.info("Node {} answers again", leader_);
+  failures_ = 0;
+  session_.on_answer(response.session_id);
+  co_await take(response);
+}
+
+// One line for as long as it lasts: a connection may end once without any harm.
+io::Task<void> LeaderLoop::fail(std::string_view what) {
+  if (failures_ == 1) logger_.warn("Node {} {}; trying again until it does", leader_, what);
+  co_await reactor_.sleep_until(reactor_.now() + pause_after(failures_++));
+}
+
+// A leader answers one request of a connection after the other: what came meanwhile would wait for the end of the poll.
+io::Task<void> LeaderLoop::interrupt(std::uint64_t request) {
+  co_await reactor_.sleep_until(reactor_.now() + patience);
+  if (!is_asking_ || request != request_ || is_interrupted_) co_return;
+  is_interrupted_ = true;
+  ++shared_.counters.interruptions;
+  channel_->close();
+}
+
+void LeaderLoop::rest(const TopicPartition& id) {
+  const auto followed = followed_.find(id);
+  if (followed != followed_.end()) rest_for(id, pause_after(followed->second.failures++));
+}
+
+void LeaderLoop::rest_for(const TopicPartition& id, Duration pause) {
+  Followed& followed = followed_.at(id);
+  session_.remove(id);
+  followed.is_due = false;
+  end_rest(id, followed);
+  followed.rests_until = reactor_.now() + pause;
+  resting_.emplace(*followed.rests_until, id);
+}
+
+void LeaderLoop::end_rest(const TopicPartition& id, Followed& followed) {
+  if (const auto until = std::exchange(followed.rests_until, std::nullopt)) resting_.erase({*until, id});
+}
+
+// Those that follow somebody else by now, or lead: a node that is gone cannot say so.
+void LeaderLoop::leave_others() {
+  std::vector<TopicPartition> others;
+  for (const auto& [id, followed] : followed_)  // any order: sorted below
+    if (find(id) == nullptr) others.push_back(id);
+  std::ranges::sort(others);
+  for (const TopicPartition& id : others) leave(id);
+}
+
+void LeaderLoop::end_rests() {
+  while (!resting_.empty() && resting_.begin()->first <= reactor_.now()) {
+    const TopicPartition id = resting_.begin()->second;
+    Followed& followed = followed_.at(id);
+    end_rest(id, followed);
+    make_due(id, followed);
+  }
+}
+
+Duration LeaderLoop::pause_after(std::uint32_t failures) const {
+  const Duration pause = first_pause * (std::int64_t{1} << std::min(failures, doublings_max));
+  return std::min(pause, shared_.options.backoff_max);
+}
+
+// Or until wake().
+io::Future<io::Done> LeaderLoop::sleep_until(Instant time) {
+  auto [promise, future] = reactor_.make_future<io::Done>();
+  waker_ = std::move(promise);
+  ++alarm_;
+  if (time != Instant::never()) tasks_.spawn(ring(time, alarm_));
+  return std::move(future);
+}
+
+io::Task<void> LeaderLoop::ring(Instant time, std::uint64_t alarm) {
+  co_await reactor_.sleep_until(time);
+  if (alarm == alarm_) wake();
+}
+
+void LeaderLoop::wake() {
+  if (waker_.pending()) waker_.complete({});
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,187 @@
+// Fetches from one leader for those partitions of one core that follow it, all in one request after the other:
+//
+//   what changed -> until the disk has what the offsets acknowledge -> Fetch -> copy, cut or rest -> again
+//
+// A partition that fails rests alone, outside of the session; pauses begin short, for after an election the metadata of
+// leader and follower are only moments apart. The offset that is asked for is durable here, except far behind the
+// leader's watermark, where the loop reads ahead of the disk (log::may_ask_behind).
+// Owned by the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
+#pragma once
+
+#include <absl/container/node_hash_map.h>
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/replication/fetcher/catch_up.h"
+#include "engine/replication/fetcher/fetch_session.h"
+#include "engine/replication/fetcher/options.h"
+#include "engine/replication/replica_manager/replica_manager.h"
+#include "engine/routing/cores.h"
+#include "foundation/base/log.h"
+#include "io/task.h"
+#include "link/peers.h"
+#include "machines/metadata/image.h"
+#include "protocol/messages/fetch_response.h"
+
+namespace highwater::engine {
+
+struct FetcherCounters {
+  std::uint64_t fetches = 0;
+  std::uint64_t copied_bytes = 0;
+  std::uint64_t cuts = 0;
+  std::uint64_t restarts = 0;         // of logs that have nothing in common with the leader's
+  std::uint64_t remote_rebuilds = 0;  // attempts to restart a log from remote storage
+  std::uint64_t remote_rebuild_errors = 0;
+  std::uint64_t interruptions = 0;  // long polls that were given up for partitions that came meanwhile
+};
+
+// What the loops of one core share.
+struct FetcherShared {
+  Cores& cores;
+  CoreIndex self;
+  ReplicaManager& host;
+  const metadata::ImageHandle& image;
+  Logger logger;
+  FetcherOptions options;
+  link::Peers peers;
+  BrokerEpoch broker_epoch = -1;  // before this broker is registered
+  FetcherCounters counters;
+
+  io::Reactor& reactor() { return cores.reactor(self); }
+};
+
+class LeaderLoop {
+ public:
+  LeaderLoop(FetcherShared& shared, NodeId leader);
+  ~LeaderLoop();
+
+  // From now on it fetches, or names another epoch of this broker.
+  void begin();
+  // The partition follows this leader, perhaps in a new epoch.
+  void follow(const Partition& partition);
+  void leave(const TopicPartition& partition);
+
+ private:
+  using PartitionData = messages::FetchResponse::PartitionData;
+
+  struct Followed {
+    Epoch epoch = no_epoch;
+    std::uint32_t failures = 0;               // in a row
+    CatchUp catch_up = {};                    // of a compacted log
+    bool is_rebuilding = false;               // from remote storage; it is not fetched meanwhile
+    Instant rebuild_logged = {};              // when a failure of that was last logged
+    bool is_due = false;                      // then due_ names it
+    std::optional<Instant> rests_until = {};  // its entry in resting_
+  };
+  // Not on the disk yet, and asked beyond already.
+  struct Ahead {
+    TopicPartition partition;
+    Offset end = 0;
+    std::size_t bytes = 0;
+  };
+
+  io::Task<void> run();
+  io::Task<bool> connect();
+  // The leader has registered anew since it was dialled, or since the last call.
+  bool has_leader_a_new_life();
+  io::Task<void> settle();
+  io::Task<void> let_disk_follow();
+  void ask_for(const TopicPartition& id, const Partition& partition);
+  io::Task<void> fetch();
+  io::Task<void> interrupt(std::uint64_t request);
+  io::Task<void> fail(std::string_view what);
+
+  // answers.cc
+  io::Task<void> take(const messages::FetchResponse& response);
+  io::Task<void> take_partition(TopicPartition id, const PartitionData& data);
+  io::Task<void> copy(TopicPartition id, FetchWish asked, const PartitionData& data);
+  void take_error(const TopicPartition& id, std::int16_t code);
+  io::Task<void> cut_differing();
+
+  // compacted.cc
+  io::Task<bool> may_append_compacted(TopicPartition id, ByteView records, LeaderResponse answer);
+  io::Task<void> copy_again(TopicPartition id, Offset start);
+  void note_appended_compacted(const Partition& partition, Offset high_watermark);
+
+  // range.cc
+  io::Task<void> come_back_into_range();
+  struct LeadersRange {
+    Offset start = no_offset;
+    Offset end = no_offset;
+    // For tiered logs.
+    Offset local_start = no_offset;
+    Offset resume_at = no_offset;  // the local start, or the first offset that is not uploaded
+    Epoch epoch = no_epoch;        // of the offset that was asked for last
+  };
+  using Ranges = std::map<TopicPartition, LeadersRange>;
+  io::Task<bool> ask_offsets(std::int64_t timestamp, Offset LeadersRange::* which, Ranges& ranges);
+
+  // remote_rebuild.cc
+  enum class Rebuild : std::uint8_t { behind, diverged };
+  // Schedules a rebuild if a cut at `end` would leave only remote records.
+  bool needs_rebuild_for_cut(const Partition& partition, Offset end);
+  io::Task<void> begin_rebuilds();
+  io::Task<void> ask_resume_offsets(Ranges& ranges);
+  io::Task<void> ask_epochs_before(Ranges& ranges);
+  io::Task<void> rebuild(TopicPartition id, LeadersRange leaders, Rebuild why);
+  void fail_rebuild(const TopicPartition& id, std::string_view problem);
+
+  io::Future<ErrorCode> truncate(const TopicPartition& id, Offset end);
+  io::Future<ErrorCode> restart(const TopicPartition& id, Offset start);
+  // What came of one of them.
+  void settle_cut(const TopicPartition& id, ErrorCode error);
+
+  // The partition as long as it follows this leader in the epoch that is known here.
+  Partition* find(const TopicPartition& id);
+  // After a failure; each one in a row makes it longer.
+  void rest(const TopicPartition& id);
+  void rest_for(const TopicPartition& id, Duration pause);
+  void end_rest(const TopicPartition& id, Followed& followed);
+  void make_due(const TopicPartition& id);
+  void make_due(const TopicPartition& id, Followed& followed);
+  void leave_others();
+  void end_rests();
+  Duration pause_after(std::uint32_t failures) const;
+  io::Future<io::Done> sleep_until(Instant time);
+  io::Task<void> ring(Instant time, std::uint64_t alarm);
+  void wake();
+
+  FetcherShared& shared_;
+  io::Reactor& reactor_;
+  NodeId leader_;
+  Logger logger_;
+  bool running_ = false;
+
+  absl::node_hash_map<TopicPartition, Followed, TopicPartitionHash> followed_;
+  std::deque<TopicPartition> due_;  // what is asked of them may have changed; skipped unless Followed::is_due
+  std::set<std::pair<Instant, TopicPartition>> resting_;
+  std::vector<std::pair<TopicPartition, log::EpochEnd>> differing_;
+  std::set<TopicPartition> out_of_range_;
+  std::map<TopicPartition, Rebuild> to_rebuild_;
+  std::size_t rebuilds_ = 0;  // under way
+  std::deque<Ahead> ahead_;
+  std::size_t ahead_bytes_ = 0;
+
+  std::shared_ptr<link::Channel> channel_;
+  std::optional<BrokerEpoch> leaders_life_;  // when it was dialled
+  FetchSession session_;
+  std::uint32_t failures_ = 0;  // of the connection, in a row
+  std::uint64_t request_ = 0;   // that is or was under way
+  bool is_asking_ = false;
+  bool has_newcomers_ = false;
+  bool is_idle_ = false;  // the answer before brought nothing: this request probably waits for news
+  bool is_interrupted_ = false;
+  io::Promise<io::Done> waker_;
+  std::uint64_t alarm_ = 0;
+  io::TaskGroup tasks_;  // last: its frames use all of the above
+};
+
+}  // namespace highwater::engine

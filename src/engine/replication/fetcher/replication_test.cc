@@ -1,0 +1,132 @@
+// Leading and following partitions with a network between them.
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include "engine/replication/fetcher/test_cluster.h"
+#include "io/sim/fabric.h"
+#include "protocol/records/batch_scan.h"
+
+namespace highwater::engine {
+namespace {
+
+TEST_CASE("followers copy what their leader has, and producers hear of it at once") {
+  TestCluster cluster(1);
+  cluster.start_all();
+  cluster.world.run_for(Duration::from_seconds(5));
+  cluster.finish();
+  CHECK(cluster.acknowledged[0].size() > 200);
+}
+
+TEST_CASE("a throttled follower comes back slowly, and at once when nothing throttles it any more") {
+  TestCluster cluster(3);
+  cluster.start_all();
+  cluster.world.run_for(Duration::from_seconds(1));
+  cluster.kill(3);
+  cluster.world.run_for(Duration::from_seconds(10));
+  cluster.start(3);
+  quota::ReplicationThrottle& throttle = cluster.find(3)->node.host().follower_throttle();
+  throttle.set_rate(1);
+  throttle.set_topic(test_partition().topic_id, {.all = true, .some = {}});
+  cluster.world.run_for(Duration::from_seconds(20));
+  const std::uint64_t held_back = cluster.find(3)->fetcher.counters().copied_bytes;
+  throttle.set_rate(quota::ReplicationThrottle::unlimited);
+  cluster.world.run_for(Duration::from_seconds(2));
+  CHECK(cluster.find(3)->fetcher.counters().copied_bytes > 5 * held_back);
+  cluster.finish();
+}
+
+TEST_CASE("a follower stops fetching an idle partition when its directory fails") {
+  TestCluster cluster(1, 1);
+  cluster.start_all();
+  cluster.world.run_for(Duration::from_seconds(1));
+  cluster.producing = false;
+  cluster.world.run_for(Duration::from_seconds(2));
+  TestBroker& follower = *cluster.find(cluster.led(0).leader % TestCluster::nodes + 1);
+  const std::uint64_t fetches = follower.fetcher.counters().fetches;
+  REQUIRE(fetches > 0);
+  for (std::size_t i = 0; i < follower.node.host().directories().size(); ++i)
+    follower.node.host().fail_directory(i, "a test");
+  cluster.world.run_for(Duration::from_seconds(5));
+  CHECK(follower.fetcher.counters().fetches == fetches);
+}
+
+TEST_CASE("a follower whose last batch has a damaged leader epoch fetches it again") {
+  TestCluster cluster(1, 1);
+  cluster.start_all();
+  cluster.world.run_for(Duration::from_seconds(1));
+  const NodeId follower = cluster.led(0).leader % TestCluster::nodes + 1;
+  const Partition& partition = *cluster.find(follower)->node.host().find(test_partition());
+  const std::string path = fmt::format("{}/{:020}.log", partition.identity().path,
+                                       partition.store().segment_base_of(partition.store().end() - 1));
+  cluster.kill(follower);
+  auto& disk = cluster.machines[static_cast<std::size_t>(follower - 1)]->disk();
+  const std::string segment = *disk.content(path);
+  records::BatchScanner scanner(as_bytes(segment));
+  std::size_t last_size = 0;
+  while (const auto batch = scanner.next()) last_size = batch->bytes.size();
+  REQUIRE(disk.flip_bit(path, segment.size() - last_size + 13, 0));
+  cluster.world.run_for(Duration::from_seconds(1));
+  cluster.finish();
+}
+
+TEST_CASE("a follower whose log was cut learns the watermark though nothing new is written") {
+  std::uint64_t cuts = 0;
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    TestCluster cluster(seed, 1);
+    cluster.start_all();
+    cluster.world.run_for(Duration::from_seconds(1));
+    const NodeId leader = cluster.led(0).leader;
+    io::sim::Machine& machine = *cluster.machines[static_cast<std::size_t>(leader - 1)];
+    for (io::sim::Machine* const other : cluster.machines)
+      if (other != &machine) cluster.world.fabric().cut(machine, *other);
+    cluster.world.run_for(Duration::from_ms(50));
+    cluster.kill(leader);
+    cluster.producing = false;
+    cluster.world.run_for(Duration::from_seconds(2));  // the others have a leader, and the watermark is at their end
+    cluster.finish();
+    cuts += cluster.find(leader)->fetcher.counters().cuts;
+  }
+  CHECK(cuts > 0);
+}
+
+TEST_CASE("after crashes, elections and cut connections all logs are equal and have what was acknowledged") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    TestCluster cluster(seed);
+    cluster.start_all();
+    cluster.world.run_for(Duration::from_ms(500));
+    for (int i = 0; i < 25; ++i) {
+      const auto node = static_cast<NodeId>(cluster.random.between(1, TestCluster::nodes));
+      const auto other = static_cast<NodeId>(cluster.random.between(1, TestCluster::nodes));
+      io::sim::Machine& machine = *cluster.machines[static_cast<std::size_t>(node - 1)];
+      switch (cluster.random.between(0, 7)) {
+        case 0:
+          cluster.kill(node);
+          break;
+        case 1:
+          cluster.cut_power(node);
+          break;
+        case 2:
+          cluster.elect_another(static_cast<std::int32_t>(cluster.random.between(0, 1)));
+          break;
+        case 3:
+          cluster.world.fabric().reset_one(machine, cluster.random);
+          break;
+        case 4:
+          cluster.world.fabric().cut(machine, *cluster.machines[static_cast<std::size_t>(other - 1)]);
+          break;
+        case 5:
+          cluster.world.fabric().heal_all();
+          break;
+        default:
+          cluster.start(node);
+      }
+      cluster.world.run_for(Duration::from_ms(cluster.random.between(1, 600)));
+    }
+    cluster.finish();
+  }
+}
+
+}  // namespace
+}  // namespace highwater::engine

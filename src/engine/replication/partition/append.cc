@@ -1,0 +1,279 @@
+// The leader's append path: validate the batch, assign offsets, write it to the log, and acknowledge it as `acks`
+// requires.
+#include <algorithm>
+#include <utility>
+
+#include "engine/replication/partition/leader_lease.h"
+#include "engine/replication/partition/partition.h"
+#include "engine/replication/partition/schema_validator.h"
+#include "protocol/records/batch_patch.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::size_t queue_max = 10'000;
+// Unwritten bytes per log above which acks=0 appends also wait for the disk.
+constexpr std::uint64_t unwritten_max = std::uint64_t{4} << 20;
+// Queued records up to this size are copied, so that they do not pin a large shared buffer.
+constexpr std::size_t shared_records_max = std::size_t{16} << 10;
+
+Slice lasting(const Slice& records) {
+  return records.size() <= shared_records_max ? Slice::copy_of(records.view()) : records;
+}
+
+records::Codec codec_of(configs::CompressionChoice choice) {
+  switch (choice) {
+    case configs::CompressionChoice::producer:
+    case configs::CompressionChoice::uncompressed:
+      return records::Codec::none;
+    case configs::CompressionChoice::gzip:
+      return records::Codec::gzip;
+    case configs::CompressionChoice::snappy:
+      return records::Codec::snappy;
+    case configs::CompressionChoice::lz4:
+      return records::Codec::lz4;
+    case configs::CompressionChoice::zstd:
+      return records::Codec::zstd;
+  }
+  return records::Codec::none;
+}
+
+}  // namespace
+
+records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64_t inflated_max) {
+  records::TopicRules rules;
+  rules.batch_bytes_max = settings.max_message_bytes;
+  rules.output_bytes_max = inflated_max;
+  rules.compacted = settings.cleanup_compact;
+  rules.timestamp_type = settings.message_timestamp_type == configs::TimestampType::log_append_time
+                             ? records::TimestampType::log_append_time
+                             : records::TimestampType::create_time;
+  rules.timestamp_before_max_ms = settings.message_timestamp_before_max_ms;
+  rules.timestamp_after_max_ms = settings.message_timestamp_after_max_ms;
+  if (settings.compression_type != configs::CompressionChoice::producer)
+    rules.compression = codec_of(settings.compression_type);
+  rules.levels.gzip = settings.compression_gzip_level;
+  rules.levels.lz4 = settings.compression_lz4_level;
+  rules.levels.zstd = settings.compression_zstd_level;
+  return rules;
+}
+
+ErrorCode Partition::check_append(const AppendJob& job) const {
+  if (resigned_) return ErrorCode::not_leader_or_follower;
+  if (!online_ || is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
+  if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;
+  if (job.options.acks == Acks::all && !leader_->enough_in_sync()) return ErrorCode::not_enough_replicas;
+  return ErrorCode::none;
+}
+
+void Partition::append(AppendJob job) {
+  const ErrorCode error = check_append(job);
+  if (error != ErrorCode::none) {
+    refuse(job, error);
+    return;
+  }
+  if (queue_.size() >= queue_max) {
+    refuse(job, ErrorCode::request_timed_out, "Too many appends wait for this partition.");
+    return;
+  }
+  ++counters_.appends;
+  if (validating_) {
+    job.records = lasting(job.records);
+    queue_.push_back(std::move(job));
+  } else {
+    begin(job);
+  }
+}
+
+void Partition::pump() {
+  while (!validating_ && !queue_.empty()) {
+    AppendJob job = std::move(queue_.front());
+    queue_.pop_front();
+    begin(job);
+  }
+}
+
+// Small appends are validated synchronously.
+void Partition::begin(AppendJob& job) {
+  records::ProduceTerms terms{.origin = job.right.origin,
+                              .zstd_allowed = job.options.zstd_allowed,
+                              .now = reactor_.wall_now(),
+                              .partition = name_,
+                              .shelf = &shelf_};
+  if (validated_topic_ != nullptr && job.right.origin == records::AppendOrigin::client)
+    terms.schemas = {validated_topic_->policy.key.has_value(), validated_topic_->policy.value.has_value()};
+  if (!records::steps_are_large(job.records.view())) {
+    records::BatchValidation quick(job.records.view(), rules_, terms);
+    if (quick.step(records::validation_slice_bytes) == records::Progress::done) {
+      const records::Verdict& verdict = quick.verdict();
+      if (verdict.reject ||
+          (verdict.keeping == records::Keeping::as_is && (!terms.schemas.checks_any() || has_known_schemas(quick)))) {
+        return finish(job, verdict.reject ? ByteView{} : quick.batch().bytes(), verdict);
+      }
+    }
+  }
+  // Validation starts over, which wastes at most one slice of work.
+  ++counters_.validations_sliced;
+  validating_ = true;
+  validating_ticket_ = job.ticket;
+  job.records = lasting(job.records);
+  start_slowly(std::move(job), rules_, terms);
+}
+
+bool Partition::has_known_schemas(const records::BatchValidation& validation) {
+  return schemas_.accepts(validated_topic_, schema_batch(*validated_topic_, identity_.id.index, validation.batch(),
+                                                         validation.verdict().schemas, reactor_.now()));
+}
+
+void Partition::finish(AppendJob& job, ByteView batch, const records::Verdict& verdict) {
+  if (verdict.reject.has_value()) {
+    AppendOutcome outcome;
+    outcome.error = records::kafka_error(*verdict.reject);
+    outcome.message = verdict.message.empty() ? std::string(records::explain(*verdict.reject)) : verdict.message;
+    for (const records::RecordIssue& issue : verdict.record_issues)
+      outcome.record_errors.push_back({issue.batch_index, issue.message});
+    outcome.log_start_offset = records::is_refused_before_log(*verdict.reject) ? no_offset : store_.start();
+    ++counters_.appends_refused;
+    schemas_.count_rejected(verdict.schema_issues);
+    appends_.on_admitted(job.ticket, std::move(outcome));
+    return;
+  }
+  // These bytes belong to this request alone: the frame was received for it and goes nowhere else.
+  const auto at = static_cast<std::size_t>(batch.data() - job.records.data());
+  const MutableBytes own = job.records.writable().subspan(at, batch.size());
+  admit(job, own, verdict);
+}
+
+void Partition::admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict) {
+  // The state may have changed during a sliced validation.
+  const ErrorCode error = check_append(job);
+  if (error != ErrorCode::none) {
+    refuse(job, error);
+    return;
+  }
+  const log::BatchFacts facts = log::facts_of({.bytes = batch, .position = 0, .magic = records::current_magic});
+  log::LeaderWrite write;
+  write.leader_epoch = leader_epoch_;
+  write.segment_bytes_max = store_.settings().segment_bytes;
+  write.terms = {.origin = job.right.origin,
+                 .transaction_version = job.right.marker_version,
+                 .connection = job.right.marker_connection,
+                 .guard = job.right.guard,
+                 .verification = job.right.verification == Verification::required ? log::Verification::required
+                                                                                  : log::Verification::disabled};
+  const log::LeaderDecision decision = store_.admission().admit(facts, write);
+  AppendOutcome outcome;
+  outcome.log_start_offset = store_.start();
+  switch (decision.answer) {
+    case log::LeaderAnswer::reject:
+      outcome.error = log::kafka_error(decision.reject);
+      outcome.message = log::explain(decision.reject);
+      ++counters_.appends_refused;
+      appends_.on_admitted(job.ticket, std::move(outcome));
+      return;
+    case log::LeaderAnswer::duplicate:
+      ++counters_.duplicates;
+      outcome.log_append_time_ms = decision.timestamp;
+      break;
+    case log::LeaderAnswer::append: {
+      records::Stamp stamp;
+      stamp.base_offset = decision.base_offset;
+      stamp.leader_epoch = leader_epoch_;
+      stamp.timestamp_type = rules_.timestamp_type;
+      stamp.max_timestamp = verdict.max_timestamp;
+      records::stamp(batch, stamp);
+      if (stamp.timestamp_type == records::TimestampType::log_append_time)
+        outcome.log_append_time_ms = verdict.max_timestamp;
+      log::BatchFacts placed = facts.placed_at(decision.base_offset, leader_epoch_);
+      placed.max_timestamp = verdict.max_timestamp;
+      // Followers get a batch when it is written, and should not wait for this disk.
+      if (!leader_->followers().empty()) store_.expect_readers();
+      store_.append(batch, placed, job.options.block);
+      outcome.place = {static_cast<std::uint32_t>(store_.end_position() - batch.size()),
+                       static_cast<std::uint32_t>(store_.end_position()),
+                       static_cast<std::uint32_t>(store_.large_block_bytes())};
+      if (job.right.marker_connection != Instant{})
+        store_.admission().mutable_producers().note_marker(facts.producer_id, job.right.marker_connection);
+      appended_bytes_ += batch.size();
+      above_watermark_.push_back({decision.last_offset + 1, appended_bytes_});
+      break;
+    }
+  }
+  outcome.base_offset = decision.base_offset;
+  const replica::TicketId ticket = job.ticket;
+  appends_.on_admitted(ticket, std::move(outcome));
+  switch (job.options.acks) {
+    case Acks::none:
+      if (store_.unwritten_bytes() <= unwritten_max) {
+        note_acks_one(decision.last_offset + 1);
+        settle();
+        appends_.on_completed(ticket, ErrorCode::none);
+        break;
+      }
+      [[fallthrough]];  // backpressure: the disk is behind
+    case Acks::leader:
+      note_acks_one(decision.last_offset + 1);
+      leader_->wait(ticket, decision.last_offset + 1, replica::Need::local);
+      settle();
+      break;
+    case Acks::all:
+      leader_->wait(ticket, decision.last_offset + 1, replica::Need::in_sync);
+      settle();
+      break;
+  }
+}
+
+void Partition::note_acks_one(Offset end) {
+  if (acks_one_ == nullptr || acks_one_->is_expired) {
+    if (leader_->followers().empty()) return;
+    acks_one_ = lease_.declare(identity_.id.topic_id);
+    if (acks_one_ == nullptr) return;
+  }
+  acks_one_->last_write = reactor_.now();
+  acks_one_end_ = std::max(acks_one_end_, end);
+  check_lease();
+}
+
+void Partition::check_lease() {
+  if (acks_one_ == nullptr) return;
+  const bool is_allowed = reactor_.now() < acks_one_->local_acks_until;
+  leader_->set_local_acks(is_allowed ? replica::LocalAcks::allowed : replica::LocalAcks::withheld);
+}
+
+void Partition::on_lease_renewed() {
+  check_lease();
+  settle();
+}
+
+TransactionResult Partition::begin_transaction(const TransactionQuery& query) {
+  if (const ErrorCode error = check_leader(no_epoch); error != ErrorCode::none) return {.error = error};
+  log::ProducerTable& producers = store_.admission().mutable_producers();
+  const log::ProducerEntry* const known = producers.find(query.producer_id);
+  if (known != nullptr && query.epoch < known->epoch) return {.error = ErrorCode::invalid_producer_epoch};
+  if (producers.has_open_transaction(query.producer_id, query.epoch)) return {};
+  log::BatchFacts facts;
+  facts.producer_id = query.producer_id;
+  facts.producer_epoch = query.epoch;
+  facts.base_sequence = query.base_sequence;
+  const log::VerificationGuard guard = producers.start_verification(
+      facts, query.bumps_epochs ? log::EpochBump::supported : log::EpochBump::unsupported, reactor_.wall_now());
+  // Too many verifications are pending. Clients retry on this error.
+  if (guard == log::no_guard) return {.error = ErrorCode::not_enough_replicas};
+  return {.guard = guard};
+}
+
+bool Partition::has_open_transaction(ProducerId producer, std::int16_t epoch) const {
+  return leads() && store_.admission().producers().has_open_transaction(producer, epoch);
+}
+
+void Partition::refuse(const AppendJob& job, ErrorCode error, std::string message) {
+  AppendOutcome outcome;
+  outcome.error = error;
+  outcome.message = std::move(message);
+  outcome.log_start_offset = store_.start();
+  ++counters_.appends_refused;
+  appends_.on_admitted(job.ticket, std::move(outcome));
+}
+
+}  // namespace highwater::engine

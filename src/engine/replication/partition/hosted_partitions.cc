@@ -1,0 +1,82 @@
+#include "engine/replication/partition/hosted_partitions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace highwater::engine {
+
+HostedPartition& HostedPartitions::add(const TopicPartition& id) {
+  HostedPartition& hosted = all_[id];
+  by_id_[id] = &hosted;
+  return hosted;
+}
+
+HostedPartition* HostedPartitions::find(const TopicPartition& id) {
+  const auto found = by_id_.find(id);
+  return found == by_id_.end() ? nullptr : found->second;
+}
+
+HostedPartition* HostedPartitions::find_new(const TopicPartition& id) {
+  HostedPartition* const hosted = find(id);
+  return hosted != nullptr && hosted->is_being_created() && !stopping_ ? hosted : nullptr;
+}
+
+io::Task<void> HostedPartitions::wait_until_created(io::Reactor& reactor, TopicPartition id) {
+  HostedPartition* const hosted = find_new(id);
+  if (hosted == nullptr) co_return;
+  auto [promise, future] = reactor.make_future<io::Done>();
+  hosted->waiters.push_back(std::move(promise));
+  co_await std::move(future);
+}
+
+std::unique_ptr<Partition> HostedPartitions::extract(const TopicPartition& id) {
+  by_id_.erase(id);
+  const auto found = all_.find(id);
+  std::unique_ptr<Partition> partition = std::move(found->second.partition);
+  all_.erase(found);
+  return partition;
+}
+
+Result<HostedPartition*, ErrorCode> HostedPartitions::serving(const TopicPartition& id) const {
+  if (stopping_) return std::unexpected(ErrorCode::not_leader_or_follower);
+  const auto found = by_id_.find(id);
+  if (found == by_id_.end()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
+  // Clients retry on NOT_LEADER_OR_FOLLOWER, and refresh their metadata for an unknown partition.
+  if (found->second->is_opening()) return std::unexpected(ErrorCode::not_leader_or_follower);
+  if (found->second->is_being_removed()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
+  return found->second;
+}
+
+LogPosition position_of(const Partition& partition) {
+  const LogStore& store = partition.store();
+  LogPosition position;
+  position.directory = partition.identity().directory;
+  position.topic = partition.identity().topic;
+  position.index = partition.identity().id.index;
+  // Excludes records that are about to be truncated.
+  position.recovery_point = std::min(store.synced_end(), partition.kept_end());
+  position.high_watermark = partition.high_watermark();
+  position.log_start = std::min(store.start(), partition.kept_end());
+  // The first segment of a tiered log does not show its start (KAFKA-15351).
+  position.first_segment = store.is_tiered() ? no_offset : store.files_begin();
+  position.compacted_to = partition.compacted_to;
+  return position;
+}
+
+std::vector<LogPosition> HostedPartitions::positions() const {
+  std::vector<LogPosition> positions;
+  for (const auto& [id, hosted] : all_) {
+    if (hosted.is_being_removed()) continue;
+    if (hosted.state == HostedPartition::State::moving && hosted.future->position.has_value())
+      positions.push_back(*hosted.future->position);
+    if (hosted.has_open_log()) {
+      positions.push_back(position_of(*hosted.partition));
+    } else if (hosted.found.log.has_value()) {
+      positions.push_back(position_of(*hosted.found.log));
+    }
+    for (const FoundLog& duplicate : hosted.found.duplicates) positions.push_back(position_of(duplicate));
+  }
+  return positions;
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,134 @@
+// The table of one core's replicas, each with its lifecycle state from assignment until its log is removed. Owned by
+// the ReplicaManager. Kafka: HostedPartition, ReplicaManager.allPartitions.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/log/dirs/found_logs.h"
+#include "engine/log/dirs/log_copy.h"
+#include "engine/log/dirs/log_dirs.h"
+#include "engine/replication/partition/assignment.h"
+#include "engine/replication/partition/outcomes.h"
+#include "engine/replication/partition/partition.h"
+#include "foundation/base/result.h"
+#include "io/wait_group.h"
+#include "machines/configs/topic_settings.h"
+
+namespace highwater::engine {
+
+class RemoteCopies;
+class RemoteReader;
+
+// The state of a replica that may lack records which it once had. See SuspectMonitor.
+struct Suspicion {
+  std::string reason;
+  bool is_refused = false;    // the log is closed; otherwise its folder has, or is about to get, the suspect marker
+  bool must_discard = false;  // the next opening gives up the damaged part
+  bool has_left_isr = false;  // as the metadata has shown since
+  std::optional<Instant> followed_since = {};  // since when another broker leads, while the log is refused
+};
+
+struct HostedPartition {
+  //   opening ─┬─ open ── moving ── opening     closed for a move, then reopened
+  //            ├─ no_space ── opening           retried
+  //            └─ failed                        until the process restarts
+  // Removal leads from any state to `removing`; from opening and moving it goes through `cancelled`.
+  enum class State : std::uint8_t {
+    opening,    // the log is being created or opened
+    open,       // it may have gone offline since
+    moving,     // not served until the log is reopened, in the new directory or the old one
+    no_space,   // creating or opening failed because the disk is full
+    failed,     // its log could not be opened
+    cancelled,  // to be removed as soon as opening or moving has finished
+    removing,   // the folder is being renamed
+  };
+  State state = State::opening;
+  Assignment assignment;
+  configs::TopicSettings settings;
+  std::unique_ptr<Partition> partition;   // null until it is first opened
+  io::WaitGroup users;                    // tasks that need the log to stay open
+  bool has_folder = false;                // it owns the folder of its name, even if that is incomplete
+  bool is_reassigned = false;             // assigned again during removal: recreated afterwards
+  std::optional<std::size_t> missing_in;  // a missing directory that may hold the log, so none is created
+
+  FoundReplica found;  // while opening, no_space or failed
+  std::optional<Suspicion> suspicion;
+  // Set while the log is moving to another directory.
+  std::optional<FutureLog> future;
+
+  // Completed by ReplicaOpener when opening has finished.
+  std::vector<io::Promise<io::Done>> waiters;
+
+  bool is_being_created() const { return state == State::opening && !found.log.has_value() && !missing_in.has_value(); }
+  // If true, new assignments and settings are applied once the log is open.
+  bool is_opening() const { return state == State::opening || state == State::moving || state == State::cancelled; }
+  bool is_being_removed() const { return state == State::cancelled || state == State::removing; }
+  bool has_open_log() const { return state == State::open || state == State::moving; }
+  bool is_online() const { return state == State::open && partition->online(); }
+  bool is_suspect() const { return suspicion.has_value(); }
+  // Whether any file of the log exists on this node.
+  bool has_files() const { return has_folder || !found.empty(); }
+};
+
+class HostedPartitions {
+ public:
+  using Map = std::map<TopicPartition, HostedPartition>;
+
+  // Returns the entry, creating it if necessary.
+  HostedPartition& add(const TopicPartition& id);
+  HostedPartition& at(const TopicPartition& id) { return all_.at(id); }
+  // Returns the entry in any state, or null.
+  HostedPartition* find(const TopicPartition& id);
+  // Returns the entry if its log is being created, else null. A client may learn of a new topic before that is done.
+  HostedPartition* find_new(const TopicPartition& id);
+  io::Task<void> wait_until_created(io::Reactor& reactor, TopicPartition id);
+  // Erases the entry.
+  std::unique_ptr<Partition> extract(const TopicPartition& id);
+  Map& all() { return all_; }
+  const Map& all() const { return all_; }
+
+  // Returns the replica if it takes requests (an offline one fails them itself), else the error for the response.
+  Result<HostedPartition*, ErrorCode> serving(const TopicPartition& id) const;
+  // Makes serving() fail for all replicas.
+  void stop_serving() { stopping_ = true; }
+  bool is_stopping() const { return stopping_; }
+
+  // Returns the offsets to checkpoint. Logs that are not open keep their previous values; logs being removed are
+  // omitted.
+  std::vector<LogPosition> positions() const;
+
+  // Counts the logs being opened, moved, removed or closed. Shutdown waits for them.
+  io::WaitGroup& operations() { return operations_; }
+
+  // The listener must outlive this object or unregister by passing null.
+  void set_damage_listener(DamageListener* listener) { damage_listener_ = listener; }
+  // Asks for a check of the segment, and a repair if it is damaged.
+  void report_suspect(const TopicPartition& id, Offset segment) const {
+    if (damage_listener_ != nullptr) damage_listener_->on_suspect(id, segment);
+  }
+
+  // Both are null on a node without tiered storage. They must unregister as the listener does.
+  void set_remote_reader(RemoteReader* reader) { remote_reader_ = reader; }
+  RemoteReader* remote_reader() const { return remote_reader_; }
+  void set_remote_copies(RemoteCopies* copies) { remote_copies_ = copies; }
+  RemoteCopies* remote_copies() const { return remote_copies_; }
+
+ private:
+  DamageListener* damage_listener_ = nullptr;
+  RemoteReader* remote_reader_ = nullptr;
+  RemoteCopies* remote_copies_ = nullptr;
+  Map all_;
+  absl::flat_hash_map<TopicPartition, HostedPartition*, TopicPartitionHash> by_id_;  // for requests; never iterated
+  io::WaitGroup operations_;
+  bool stopping_ = false;
+};
+
+LogPosition position_of(const Partition& partition);
+
+}  // namespace highwater::engine

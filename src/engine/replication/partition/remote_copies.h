@@ -1,0 +1,41 @@
+// Remote segments as a source for replicas: to start a follower, and to repair a segment. One per core; implemented by
+// engine/remote/copies. Every task ends in bounded time, and may be destroyed at any point.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "engine/log/storage/log_store.h"
+#include "foundation/base/ids.h"
+#include "foundation/base/result.h"
+#include "foundation/base/slice.h"
+#include "io/task.h"
+#include "machines/log/epochs.h"
+
+namespace highwater::engine {
+
+class RemoteCopies {
+ public:
+  struct HistoryQuery {
+    // segment_end: on to the end of the remote segment, which an unclean election may have cut from the leader's log.
+    enum class Until : std::uint8_t { end, segment_end };
+    TopicPartition id;
+    Offset log_start = 0;
+    Offset end = 0;          // above log_start
+    Epoch epoch = no_epoch;  // of the record before `end`
+    Until until = Until::end;
+  };
+  virtual io::Task<Result<RemoteHistory>> read_history(HistoryQuery query) = 0;
+
+  struct Batches {
+    Slice bytes;     // whole; empty if compaction has left none below `end`
+    Offset end = 0;  // remote storage has the log's records up to there
+  };
+  // From the batch that holds `from`, in the log that has these epochs.
+  virtual io::Task<Result<Batches>> read_batches(TopicPartition id, Offset from, log::EpochCache epochs) = 0;
+
+ protected:
+  ~RemoteCopies() = default;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,108 @@
+// Appends that are too slow for one loop iteration (rule L1). Large batches are validated in slices, recompression
+// runs on a worker, and unknown schema ids are looked up. Later appends to the partition queue up, so offsets follow
+// arrival order.
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/replication/partition/partition.h"
+#include "engine/replication/partition/schema_validator.h"
+#include "io/on_worker.h"
+#include "protocol/records/batch_rewrite.h"
+
+namespace highwater::engine {
+
+// The state of validation and rewriting. Shared with the worker, which may outlive the partition.
+struct Partition::Slow {
+  Slow(AppendJob append, const records::TopicRules& with_rules, const records::ProduceTerms& with_terms,
+       std::string partition, SchemaValidator::Topic validated)
+      : job(std::move(append)),
+        rules(with_rules),
+        name(std::move(partition)),
+        terms(with_terms),
+        topic(std::move(validated)) {
+    terms.partition = name;
+  }
+
+  void validate() {
+    while (validation->step() == records::Progress::more) {
+    }
+  }
+  void rewrite() {
+    records::BatchRewrite anew(validation->batch(), rules, verdict);
+    while (anew.step() == records::Progress::more) {
+    }
+    verdict.reject = anew.reject();
+    if (!verdict.reject) rewritten = anew.take();
+  }
+
+  AppendJob job;
+  records::TopicRules rules;
+  std::string name;
+  records::ProduceTerms terms;
+  SchemaValidator::Topic topic;  // as of the start
+  std::vector<records::RefusedSchema> refused;
+  std::optional<records::BatchValidation> validation;
+  records::Verdict verdict;
+  std::vector<std::uint8_t> rewritten;
+};
+
+void Partition::start_slowly(AppendJob job, const records::TopicRules& topic_rules, records::ProduceTerms terms) {
+  // Steps that are too large for the loop run on a worker, which must not use this core's codec contexts.
+  const bool elsewhere = records::steps_are_large(job.records.view());
+  if (elsewhere) terms.shelf = nullptr;
+  tasks_.spawn(append_slowly(std::make_shared<Slow>(std::move(job), topic_rules, terms, name_, validated_topic_),
+                             elsewhere ? Where::worker : Where::loop));
+}
+
+io::Task<void> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where where) {
+  slow->validation.emplace(slow->job.records.view(), slow->rules, slow->terms);
+  if (where == Where::worker) {
+    co_await io::on_worker(reactor_, slow, &Slow::validate);
+  } else {
+    while (slow->validation->step() == records::Progress::more) co_await reactor_.sleep_until(reactor_.now());
+  }
+  slow->verdict = slow->validation->take_verdict();
+}
+
+io::Task<bool> Partition::check_schemas(std::shared_ptr<Slow> slow, Where where) {
+  // Without a pause here, a queue of small batches that are all refused would be handled recursively.
+  co_await reactor_.sleep_until(reactor_.now());
+  const schema::Batch batch =
+      schema_batch(*slow->topic, identity_.id.index, slow->validation->batch(), slow->verdict.schemas, reactor_.now());
+  const schema::Decision decision = co_await schemas_.decide(slow->topic, batch);
+  if (decision.action != schema::Action::reject) co_return decision.action == schema::Action::accept;
+  // A second pass finds the records with these ids.
+  for (const records::SchemaUse& use : decision.unregistered)
+    slow->refused.push_back({use, schema::refusal_of(slow->topic->policy, use)});
+  slow->terms.schemas.refused = slow->refused;
+  co_await validate_slowly(slow, where);
+  co_return true;
+}
+
+io::Task<void> Partition::append_slowly(std::shared_ptr<Slow> slow, Where where) {
+  co_await validate_slowly(slow, where);
+  records::Verdict& verdict = slow->verdict;
+  bool is_decided = true;
+  if (!verdict.reject && slow->terms.schemas.checks_any()) is_decided = co_await check_schemas(slow, where);
+  if (is_decided && !verdict.reject && verdict.keeping == records::Keeping::rewrite) {
+    ++counters_.batches_rewritten;
+    co_await io::on_worker(reactor_, slow, &Slow::rewrite);
+  }
+  if (!is_decided) {
+    // Every client retries this error and knows that nothing was written.
+    refuse(slow->job, ErrorCode::not_enough_replicas, std::string(schemas_.deferral_message()));
+  } else if (verdict.reject) {
+    finish(slow->job, {}, verdict);
+  } else if (verdict.keeping == records::Keeping::as_is) {
+    const ByteView batch = slow->validation->batch().bytes();
+    finish(slow->job, batch, verdict);
+  } else {
+    admit(slow->job, MutableBytes(slow->rewritten), verdict);
+  }
+  validating_ = false;
+  pump();
+}
+
+}  // namespace highwater::engine

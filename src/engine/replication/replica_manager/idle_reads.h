@@ -1,0 +1,86 @@
+// The partitions of fetch sessions that have nothing to read, on the core that owns them. A session's requests leave
+// them out, so the cost of a fetch follows the partitions that change. An entry is idle until its partition changes;
+// then the session's next read takes it out. There is at most one entry for each partition of each fetch session.
+// Kafka has no counterpart: it reads every partition of a session in every fetch.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "engine/replication/partition/outcomes.h"
+#include "engine/replication/partition/partition.h"
+
+namespace highwater::engine {
+
+// A partition as a read found it, to decide cheaply whether another attempt is worthwhile.
+struct SeenPartition {
+  TopicPartition id;
+  Partition* partition = nullptr;
+  Epoch leader_epoch = no_epoch;
+  Offset stable = 0;
+  Offset segment = 0;
+  std::uint64_t visible = 0;
+  bool holds_undecided = false;                    // visible bytes that an open transaction keeps from being stable
+  std::uint64_t counted = 0;                       // bytes that came since, as far as the parked read has counted them
+  std::optional<std::uint64_t> remote_loads = {};  // only if the read may need remote storage
+};
+
+// Of one session.
+class IdleReads {
+ public:
+  explicit IdleReads(ReadSessionId id) : id_(id) {}
+
+  // A fetch stands for all idle partitions too.
+  void note_fetch(NodeId replica, Instant now);
+  // Replaces an entry of the same partition.
+  void add(const ReadPart& part, const SeenPartition& seen);
+  void remove(const TopicPartition& id);
+  // The caller removes the session from Partition::idle_sessions.
+  void on_change(Partition& partition);
+  // As if every partition had changed.
+  void change_all();
+
+  bool has_changes() const { return !changed_.empty(); }
+  // Moves the changed entries into `parts`, which are and stay ordered by rank.
+  void take_changed(std::vector<ReadPart>& parts);
+  // The next changed entry that this has not returned yet, or null. Its partition may have been destroyed.
+  const SeenPartition* next_changed();
+
+  std::uint64_t parked_call = 0;  // maintained by ReadProcessor
+
+ private:
+  struct Entry {
+    ReadPart part;
+    SeenPartition seen;
+    bool is_changed = false;  // if not, seen.partition exists and lists this session in idle_sessions
+  };
+
+  void note_repeated_fetch(const Entry& entry) const;
+
+  ReadSessionId id_;
+  NodeId replica_ = no_node;
+  Instant fetched_at_;
+  absl::flat_hash_map<TopicPartition, Entry, TopicPartitionHash> entries_;
+  std::vector<TopicPartition> changed_;  // may name entries that were removed since
+  std::size_t returned_ = 0;             // of changed_, by next_changed()
+};
+
+// All sessions with partitions on one core. Calls for an unknown session do nothing.
+class ReadSessions {
+ public:
+  void begin(ReadSessionId id) { sessions_.try_emplace(id, id); }
+  void forget(ReadSessionId id, const std::vector<TopicPartition>& partitions);
+  void end(ReadSessionId id);
+  IdleReads* find(ReadSessionId id);
+  std::size_t size() const { return sessions_.size(); }
+
+ private:
+  std::map<ReadSessionId, IdleReads> sessions_;
+};
+
+}  // namespace highwater::engine

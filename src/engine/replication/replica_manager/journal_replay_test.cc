@@ -1,0 +1,287 @@
+// Logs whose newest batches are durable only in the journal, through power cuts, changes of the logs, and damage.
+#include "engine/log/dirs/journal_replay.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "engine/log/journal/journal_format.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "engine/test_node/test_rig.h"
+
+namespace highwater::engine {
+namespace {
+
+using Values = std::vector<std::string>;
+
+constexpr const char* journal_file = "/data/run-highwater-journal-replay/0-0.journal";
+
+std::string segment_of(int index) { return "/data/topic-" + std::to_string(index) + "/00000000000000000000.log"; }
+
+io::Task<void> append_value(TestNode& node, int index, std::string value) {
+  const auto outcome = co_await node.append(one_record(value), Acks::all, index);
+  REQUIRE(outcome.error == ErrorCode::none);
+}
+
+io::Task<Values> stored_values(TestNode& node, int index) {
+  Values values;
+  for (;;) {
+    const auto read = co_await node.read(static_cast<Offset>(values.size()), index);
+    REQUIRE(read.error == ErrorCode::none);
+    if (read.records.empty()) co_return values;
+    for (std::string& value : values_in(read)) values.push_back(std::move(value));
+  }
+}
+
+// Each of two logs has two synced records, and then three in the journal, in blocks of one page that alternate.
+io::Task<void> fill_journal(TestNode& node) {
+  co_await node.start(2, 0);
+  for (const int index : {0, 1}) co_await append_value(node, index, std::string(200'000, 'a'));
+  for (const int index : {0, 1}) co_await append_value(node, index, "b");  // creates the journal
+  co_await pause(node, Duration::from_ms(100));
+  for (const char* value : {"c", "d", "e"})
+    for (const int index : {0, 1}) co_await append_value(node, index, value);
+}
+
+io::Task<void> expect_all(TestNode& node) {
+  co_await node.start(2, 1);
+  for (const int index : {0, 1}) {
+    const Values values = co_await stored_values(node, index);
+    CHECK(values == Values{std::string(200'000, 'a'), "b", "c", "d", "e"});
+  }
+}
+
+// What a power cut leaves at worst.
+void lose_journaled_bytes(Rig& rig) {
+  for (const int index : {0, 1}) {
+    const std::string content = *rig.machine.disk().content(segment_of(index));
+    REQUIRE(
+        rig.machine.disk().put(segment_of(index), content.substr(0, content.size() - (3 * one_record("c").size()))));
+  }
+}
+
+bool is_suspect(TestNode& node, int index) {
+  const HostedPartition* hosted = node.host_of(index).hosted().find(test_partition(index));
+  return hosted->is_suspect();
+}
+
+TEST_CASE("journal: the recovery point stays behind until the segment is synced, and a clean stop leaves no journal") {
+  Rig rig;
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await fill_journal(node);
+    const LogStore& store = node.host().find(test_partition())->store();
+    CHECK(store.durable_end() == 5);
+    CHECK(node.host().positions().front().recovery_point == 2);
+    co_await wait_until_synced(node);
+    CHECK(node.host().positions().front().recovery_point == 5);
+    co_await append_value(node, 0, "f");
+    CHECK(disk_of(node).list("/data/.kafka_cleanshutdown").has_value());
+    co_await node.stop();
+    CHECK_FALSE(disk_of(node).list("/data/run-highwater-journal-replay").has_value());
+    CHECK(disk_of(node).content("/data/.kafka_cleanshutdown").has_value());
+  });
+}
+
+TEST_CASE("journal: a replay restores the segments, also when it is interrupted and with another number of cores") {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    CAPTURE(seed);
+    Rig rig(seed);
+    rig.run(fill_journal, 1 + (seed % 3));
+    rig.machine.power_cut();
+    rig.machine.boot();
+    if (seed % 2 == 0) {
+      rig.start(expect_all, 2);
+      rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed) * 400));
+      rig.machine.power_cut();
+      rig.machine.boot();
+    }
+    rig.run(expect_all);
+  }
+}
+
+TEST_CASE("journal: small and large writes alternate through many generations and power cuts") {
+  static int acknowledged = 0;
+  static const auto value_at = [](int i) { return std::to_string(i) + std::string(i % 17 == 0 ? 140'000 : 9000, '.'); };
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    acknowledged = 0;
+    Rig rig(seed);
+    for (int life = 0; life < 4; ++life) {
+      rig.start([](TestNode& node) -> io::Task<void> {
+        co_await node.start(1, acknowledged);
+        const Values values = co_await stored_values(node, 0);
+        REQUIRE(static_cast<int>(values.size()) >= acknowledged);
+        for (acknowledged = 0; const std::string& value : values) REQUIRE((value == value_at(acknowledged++)));
+        for (;; ++acknowledged) co_await append_value(node, 0, value_at(acknowledged));
+      });
+      const auto has_advanced = [goal = acknowledged + 30] { return acknowledged >= goal; };
+      while (!has_advanced()) rig.world.run_for(Duration::from_us(700));
+      rig.machine.power_cut();
+      rig.machine.boot();
+    }
+  }
+}
+
+TEST_CASE("journal: a replay finds a folder that was moved to another log directory after the crash") {
+  Rig rig;
+  rig.run(fill_journal);
+  lose_journaled_bytes(rig);
+  REQUIRE(rig.machine.disk().rename("/data/topic-0", "/other/topic-0").has_value());
+  rig.run(expect_all);
+}
+
+TEST_CASE("journal: a folder that was saved from a crashed directory without its journal is suspect") {
+  Rig rig;
+  rig.run(fill_journal);
+  io::sim::Disk& disk = rig.machine.disk();
+  REQUIRE(disk.rename("/data/topic-0", "/other/topic-0").has_value());
+  REQUIRE(disk.put("/other/highwater-replicas", "broker.epoch 1\n"));
+  REQUIRE(disk.erase("/data"));
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await node.open_directories();
+    node.host().assign(test_assignment(test_partition(), Uuid::from_halves(7, 7)), {});
+    co_await node.host().settled();
+    CHECK(is_suspect(node, 0));
+  });
+}
+
+TEST_CASE("journal: a segment that recovery has emptied stays so under later entries") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    Rig rig(seed);
+    rig.run([](TestNode& node) -> io::Task<void> { co_await node.start(2, 0); });
+    REQUIRE(rig.machine.disk().put(segment_of(0), std::string(40, 'x')));
+    rig.run([](TestNode& node) -> io::Task<void> {
+      co_await node.start(2, 1);
+      co_await append_value(node, 1, "creates the journal");
+      co_await pause(node, Duration::from_ms(100));
+      co_await append_value(node, 0, "a");
+    });
+    rig.machine.power_cut();
+    rig.machine.boot();
+    rig.run([](TestNode& node) -> io::Task<void> {
+      co_await node.start(2, 2);
+      const Values values = co_await stored_values(node, 0);
+      CHECK(values == Values{"a"});
+    });
+  }
+}
+
+TEST_CASE("journal: truncated records do not return, also if the node stops meanwhile") {
+  static bool stops = false;
+  SUBCASE("running") { stops = false; }
+  SUBCASE("stopping") { stops = true; }
+  Rig rig;
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await fill_journal(node);
+    Assignment assignment = test_assignment(test_partition());
+    assignment.leader = 2;
+    assignment.leader_epoch = 1;
+    assignment.replicas = {test_node_id, 2};
+    node.host().assign(std::move(assignment), {});
+    auto truncated = node.cores().call<ErrorCode>(
+        0, 0, [&node](Reply<ErrorCode> reply) { node.host().truncate(test_partition(), 3, std::move(reply)); });
+    while (node.host().find(test_partition())->kept_end() > 3) co_await pause(node, Duration::from_us(10));
+    if (stops) co_await node.host().stop();
+    const ErrorCode error = co_await std::move(truncated);
+    CHECK(error == ErrorCode::none);
+  });
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await node.start(2, 2);
+    const Values values = co_await stored_values(node, 0);
+    CHECK(values.size() == 3);
+  });
+}
+
+TEST_CASE("journal: the records of a removed replica do not return when it is assigned again") {
+  Rig rig;
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await fill_journal(node);
+    node.host().remove(test_partition());
+    co_await node.host().settled();
+    node.host().assign(test_assignment(test_partition()), {});
+    co_await node.host().settled();
+  });
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await node.start(2, 1);
+    const Values values = co_await stored_values(node, 0);
+    CHECK(values.empty());
+  });
+}
+
+TEST_CASE("journal: a damaged entry keeps only its own log closed, and only if the segment lacks the bytes") {
+  const auto damage = [](Rig& rig) {
+    rig.run(fill_journal);
+    // The third block has "d" of the first log.
+    REQUIRE(rig.machine.disk().break_block(journal_file, journal_header_bytes + (2 * journal_page_bytes)));
+  };
+  Rig killed;
+  damage(killed);
+  killed.run(expect_all);
+
+  Rig rig;
+  damage(rig);
+  lose_journaled_bytes(rig);
+  rig.run([](TestNode& node) -> io::Task<void> {
+    const Logger logger(silent_log_sink(), "test");
+    const auto report = co_await replay_journal(node.reactor(), logger, "/data", OnLoss::keep_journal);
+    REQUIRE(report.has_value());
+    REQUIRE(report->losses.size() == 1);
+    CHECK(report->losses.front().folder == "/data/topic-0");
+    CHECK(disk_of(node).list("/data/run-highwater-journal-replay").has_value());
+  });
+  for (int start = 0; start < 2; ++start) {
+    rig.run([](TestNode& node) -> io::Task<void> {
+      co_await node.start(2, 1);
+      CHECK(is_suspect(node, 0));
+      CHECK(disk_of(node).content(segment_of(0))->size() == disk_of(node).content(segment_of(1))->size());
+      const Values values = co_await stored_values(node, 1);
+      CHECK(values.size() == 5);
+    });
+  }
+}
+
+TEST_CASE("journal: without one of its files, or all, every log of the directory is suspect") {
+  Rig rig;
+  rig.run(fill_journal);
+  SUBCASE("one") { REQUIRE(rig.machine.disk().erase(journal_file)); }
+  SUBCASE("those of a core") {
+    REQUIRE(rig.machine.disk().erase(journal_file));
+    REQUIRE(rig.machine.disk().erase("/data/run-highwater-journal-replay/0-1.journal"));
+    REQUIRE(rig.machine.disk().erase("/data/.kafka_cleanshutdown"));
+  }
+  SUBCASE("all") { REQUIRE(rig.machine.disk().erase("/data/run-highwater-journal-replay")); }
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await node.start(2, 1);
+    CHECK(is_suspect(node, 0));
+    CHECK(is_suspect(node, 1));
+  });
+}
+
+TEST_CASE("journal: a replay leaves what another program has written, and distrusts its clean-shutdown marker") {
+  Rig rig;
+  rig.run(fill_journal);
+  lose_journaled_bytes(rig);
+  io::sim::Disk& disk = rig.machine.disk();
+  records::BatchOptions options;
+  options.base_offset = 2;
+  options.leader_epoch = 0;
+  const std::string foreign =
+      *disk.content(segment_of(0)) + std::string(as_text(test_batch({"another value"}, 1000, options).view()));
+  REQUIRE(disk.put(segment_of(0), foreign));
+  REQUIRE(disk.erase("/data/.kafka_cleanshutdown"));
+  REQUIRE(disk.put("/data/.kafka_cleanshutdown", clean_shutdown_text(7)));
+  rig.run([](TestNode& node) -> io::Task<void> {
+    co_await node.start(2, 1);
+    CHECK_FALSE(node.directories().previous_broker_epoch().has_value());
+    CHECK(is_suspect(node, 0));
+    const Values values = co_await stored_values(node, 1);
+    CHECK(values.size() == 5);
+  });
+  CHECK(disk.content(segment_of(0)) == foreign);
+  CHECK(disk.content("/data/0-0.journal.damaged").has_value());
+}
+
+}  // namespace
+}  // namespace highwater::engine

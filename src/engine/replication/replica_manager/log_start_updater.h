@@ -1,0 +1,38 @@
+// Advances the log start offsets of followers to those of their leaders. A new start is checkpointed before the leader
+// learns of it (rule W7); otherwise deleted records could reappear if this node crashed and then became leader. Kafka
+// checkpoints these offsets once a minute.
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "engine/log/dirs/log_dirs_proxy.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "io/reactor.h"
+
+namespace highwater::engine {
+
+class LogStartUpdater {
+ public:
+  LogStartUpdater(io::Reactor& reactor, HostedPartitions& partitions, LogDirsProxy& log_dirs);
+
+  // Schedules an update: the leader's log start offset is ahead of the partition's.
+  void move(const Partition& partition);
+
+ private:
+  struct Move {
+    HostedPartition* hosted = nullptr;
+    Offset start = 0;
+  };
+  io::Task<void> run();
+  std::vector<Move> take_due();
+
+  io::Reactor& reactor_;
+  HostedPartitions& partitions_;
+  LogDirsProxy& log_dirs_;
+  std::set<TopicPartition> due_;
+  bool running_ = false;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,99 @@
+// Routes administrative and transaction queries to the cores that own their partitions.
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "engine/replication/replica_manager/partition_router.h"
+#include "engine/replication/replica_manager/replica_manager.h"
+#include "engine/replication/replica_manager/scatter_gather.h"
+
+namespace highwater::engine {
+
+template <class Query, class Outcome>
+io::Task<std::vector<Outcome>> PartitionRouter::scatter(std::vector<Query> queries,
+                                                        QueryMethod<Query, Outcome> method) {
+  using Results = std::vector<Outcome>;
+  const std::vector<SubRequest> sub_requests = split(queries);
+  Results results(queries.size());
+  std::vector<io::Future<Results>> calls;
+  for (const SubRequest& sub_request : sub_requests)
+    calls.push_back(cores_.call<Results>(
+        self_, sub_request.core,
+        [manager = managers_[sub_request.core], method, part = pick(queries, sub_request.parts)](
+            Reply<Results> reply) mutable { (manager->*method)(std::move(part), std::move(reply)); }));
+  for (std::size_t i = 0; i < sub_requests.size(); ++i) {
+    auto done = co_await std::move(calls[i]);
+    put_back(results, std::move(done), sub_requests[i].parts);
+  }
+  co_return results;
+}
+
+io::Task<std::vector<TransactionResult>> PartitionRouter::begin_transactions(std::vector<TransactionQuery> queries) {
+  return scatter(std::move(queries), &ReplicaManager::begin_transactions);
+}
+
+bool PartitionRouter::is_open_here(const AppendCall& call, ProducerId producer, std::int16_t epoch) const {
+  return std::ranges::all_of(call.parts, [&](const AppendCall::Part& part) {
+    const Partition* const partition = managers_[self_]->find(part.id);
+    return partition != nullptr && partition->has_open_transaction(producer, epoch);
+  });
+}
+
+io::Task<std::vector<DeleteResult>> PartitionRouter::delete_records(std::vector<DeleteQuery> queries) {
+  return scatter(std::move(queries), &ReplicaManager::delete_records);
+}
+
+io::Task<std::vector<EpochResult>> PartitionRouter::find_epoch_ends(std::vector<EpochQuery> queries) {
+  return scatter(std::move(queries), &ReplicaManager::find_epoch_ends);
+}
+
+io::Task<std::vector<ProducersResult>> PartitionRouter::describe_producers(std::vector<ProducersQuery> queries) {
+  return scatter(std::move(queries), &ReplicaManager::describe_producers);
+}
+
+io::Task<std::vector<ErrorCode>> PartitionRouter::move_logs(std::vector<MoveQuery> queries) {
+  return scatter(std::move(queries), &ReplicaManager::move_logs);
+}
+
+std::optional<std::size_t> PartitionRouter::find_directory(std::string_view path) const {
+  const std::vector<LogDirs::Directory>& directories = managers_[self_]->directories();
+  const auto found = std::ranges::find(directories, path, &LogDirs::Directory::path);
+  if (found == directories.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - directories.begin());
+}
+
+bool PartitionRouter::directory_failed(std::size_t number) const { return managers_[self_]->directory_failed(number); }
+
+io::Task<std::vector<DirectoryDescription>> PartitionRouter::describe_directories() {
+  using Logs = std::vector<LogDescription>;
+  const std::vector<LogDirs::Directory>& directories = managers_[self_]->directories();
+  std::vector<DirectoryDescription> all(directories.size());
+  io::FileSystem& files = cores_.reactor(self_).files();
+  for (std::size_t i = 0; i < directories.size(); ++i) {
+    all[i].path = directories[i].path;
+    if (managers_[self_]->directory_failed(i)) {
+      all[i].error = ErrorCode::kafka_storage_error;
+      continue;
+    }
+    auto space = co_await files.space(directories[i].path);
+    if (!space.has_value()) {
+      all[i].error = ErrorCode::kafka_storage_error;
+      continue;
+    }
+    all[i].total_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->total_bytes, INT64_MAX));
+    all[i].usable_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->usable_bytes, INT64_MAX));
+  }
+  for (CoreIndex core = 0; core < cores_.count(); ++core) {
+    auto asked = cores_.call<Logs>(
+        self_, core, [manager = managers_[core]](Reply<Logs> reply) { reply.complete(manager->describe_logs()); });
+    Logs logs = co_await std::move(asked);
+    for (LogDescription& log : logs) all[log.directory].logs.push_back(std::move(log));
+  }
+  for (DirectoryDescription& one : all) {
+    if (one.error != ErrorCode::none) one.logs.clear();
+    std::ranges::sort(one.logs, {}, [](const LogDescription& log) { return std::tie(log.topic, log.index, log.role); });
+  }
+  co_return all;
+}
+
+}  // namespace highwater::engine

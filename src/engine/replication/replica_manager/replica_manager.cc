@@ -1,0 +1,394 @@
+#include "engine/replication/replica_manager/replica_manager.h"
+
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "engine/log/cleaner/log_cleaner.h"
+#include "engine/log/cleaner/log_retention.h"
+#include "engine/log/cleaner/producer_expiry.h"
+#include "engine/log/dirs/log_folders.h"
+#include "engine/replication/partition/schema_validator.h"
+#include "engine/replication/replica_manager/append_processor.h"
+#include "engine/replication/replica_manager/follower_monitor.h"
+#include "engine/replication/replica_manager/log_closer.h"
+#include "engine/replication/replica_manager/log_flusher.h"
+#include "engine/replication/replica_manager/log_start_updater.h"
+#include "engine/replication/replica_manager/log_truncator.h"
+#include "engine/replication/replica_manager/query_processor.h"
+#include "engine/replication/replica_manager/read_processor.h"
+#include "engine/replication/replica_manager/replica_mover.h"
+#include "engine/replication/replica_manager/replica_opener.h"
+#include "engine/replication/replica_manager/replica_remover.h"
+#include "foundation/base/planted.h"
+
+namespace highwater::engine {
+
+namespace {
+
+LogRetention::Options retention_options(const ReplicaManagerOptions& options) {
+  return {.initial_delay = options.initial_task_delay, .check_interval = options.retention_check_interval};
+}
+
+LogOpener::Options opener_options(const ReplicaManagerOptions& options) {
+  return {.node_id = options.node_id, .max_decompressed_batch_bytes = options.max_decompressed_batch_bytes};
+}
+
+SetAside::Options set_aside_options(const ReplicaManagerOptions& options, bool sweeps_directories) {
+  SetAside::Options result{options.set_aside_retention, {}};
+  if (sweeps_directories)
+    for (const LogDirs::Directory& directory : options.directories) result.swept_directories.push_back(directory.path);
+  return result;
+}
+
+// Returns an empty path while the log's directory is not chosen.
+std::string_view path_of(const HostedPartition& hosted) {
+  if (hosted.partition != nullptr) return hosted.partition->identity().path;
+  return hosted.found.log.has_value() ? std::string_view(hosted.found.log->path) : std::string_view();
+}
+
+}  // namespace
+
+// Owns and connects the components. Each is declared after those it depends on.
+struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
+  Impl(const Deps& deps, ReplicaManagerOptions with_options)
+      : reactor(deps.cores.reactor(deps.self)),
+        logger(deps.logger),
+        options(std::move(with_options)),
+        sweeps_directories(deps.self == 0),
+        log_dirs(deps.cores, deps.self, deps.directories),
+        cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}) {
+    store.producer_expiration_ms = options.producer_expiration_ms;
+    store.large_write_bytes = options.large_write_bytes;
+    if (options.journal_bytes == 0) return;
+    const JournalOptions journal{options.journal_bytes, deps.self, deps.cores.count(), options.journal_age_max};
+    for (const LogDirs::Directory& directory : options.directories)
+      store.journals.try_emplace(directory.path, reactor, logger, directory.path, journal);
+  }
+
+  void on_change(Partition& partition) override { reads.on_change(partition); }
+  void on_offline(Partition& partition, const std::string& reason) override {
+    health.note_offline(partition.identity().directory, reason);
+  }
+  void on_leading(Partition& partition) override {
+    if (leadership != nullptr) leadership->on_leading(partition);
+  }
+  void on_not_leading(Partition& partition) override {
+    if (leadership != nullptr) leadership->on_not_leading(partition);
+  }
+  void on_isr_proposal(Partition& partition, replica::InSyncWish wish) override {
+    if (in_sync != nullptr) in_sync->submit({partition.identity().id, partition.leader_epoch(), std::move(wish)});
+  }
+  void on_leader_log_start(Partition& partition) override { log_starts.move(partition); }
+  void on_following(Partition& partition) override {
+    if (following != nullptr) following->on_following(partition);
+  }
+  void on_reassigned(Assignment assignment, configs::TopicSettings settings) override {
+    assign(std::move(assignment), settings);
+  }
+  Partition::Deps partition_deps() {
+    return {.reactor = reactor,
+            .shared = store,
+            .store_counters = store_counters,
+            .counters = partition_counters,
+            .appends = appends,
+            .events = *this,
+            .logger = logger,
+            .brokers = brokers,
+            .lag_max = options.lag_max,
+            .lease = lease,
+            .schemas = schemas};
+  }
+  void assign(Assignment assignment, configs::TopicSettings settings);
+  // Returns the logs found at startup that no replica has claimed and whose paths were not reused.
+  std::vector<const FoundLog*> unclaimed() const;
+
+  LeadershipListener* leadership = nullptr;
+  IsrChangeSender* in_sync = nullptr;
+  FollowingListener* following = nullptr;
+  io::Reactor& reactor;
+  Logger logger;
+  const ReplicaManagerOptions options;
+  const bool sweeps_directories;
+  LogDirsProxy log_dirs;
+  LogDirHealth health{options.directories, logger};
+  PartitionCounters partition_counters;
+  StoreCounters store_counters;
+  StoreShared store{reactor, options.open_files, options.tail_bytes, options.index_bytes};
+  replica::Brokers brokers;
+  quota::ReplicationThrottle follower_throttle;
+  replica::DiskState disk_state = replica::DiskState::unchecked;
+  SchemaValidator schemas{reactor, logger};
+  HostedPartitions partitions;
+  LeaderLease lease{reactor, partitions};
+  Deadlines deadlines{reactor};
+  LogFolders folders{reactor, logger, log_dirs, health, store.leaving};
+  MoveRecovery move_recovery{reactor, logger, log_dirs, health, folders};
+
+  AppendProcessor appends{reactor, partitions, deadlines};
+  FollowerMonitor followers{
+      reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
+  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease};
+  QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
+  SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
+  LogStartUpdater log_starts{reactor, partitions, log_dirs};
+
+  LogFlusher flusher{reactor, partitions, store.written};
+  ProducerExpiry producer_expiry{
+      reactor, partitions, {options.producer_expiration_ms, options.producer_check_interval}};
+  LogCleaner cleaner;
+  LogRetention retention{reactor, logger, partitions, log_dirs, cleaner, retention_options(options)};
+
+  LogOpener log_opener{partition_deps(), health, folders, move_recovery, opener_options(options)};
+  ReplicaRemover remover{reactor, partitions, health, folders, reads, *this};
+  ReplicaOpener opener{reactor, partitions, health, log_opener, reads, remover};
+  LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
+  ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, reads, opener, cleaner};
+  LogCloser closer{reactor, logger, partitions, health};
+  io::TaskGroup tasks{reactor.ready()};
+};
+
+std::vector<const FoundLog*> ReplicaManager::Impl::unclaimed() const {
+  if (folders.found().empty()) return {};
+  std::set<std::string_view> taken;
+  for (const auto& [id, hosted] : partitions.all())
+    if (hosted.partition != nullptr) taken.insert(hosted.partition->identity().path);
+  return folders.found().without(taken);
+}
+
+ReplicaManager::ReplicaManager(Deps deps, ReplicaManagerOptions options)
+    : impl_(std::make_unique<Impl>(deps, std::move(options))) {}
+ReplicaManager::~ReplicaManager() = default;
+
+// -- Lifecycle
+
+void ReplicaManager::found(FoundLog log) { impl_->folders.found().add(std::move(log)); }
+
+void ReplicaManager::retire_strays() {
+  impl_->health.end_start();
+  LogFolders::HostedPaths paths;
+  for (const auto& [id, hosted] : impl_->partitions.all())
+    paths.emplace(std::pair(std::string_view(hosted.assignment.topic), id.index), path_of(hosted));
+  impl_->folders.retire_strays(paths, impl_->partitions.operations());
+}
+
+void ReplicaManager::assign(Assignment assignment, configs::TopicSettings settings) {
+  impl_->assign(std::move(assignment), settings);
+}
+
+void ReplicaManager::Impl::assign(Assignment assignment, configs::TopicSettings settings) {
+  HostedPartitions& all = partitions;
+  if (all.is_stopping()) return;
+  const bool is_new = all.find(assignment.partition) == nullptr;
+  HostedPartition& hosted = all.add(assignment.partition);
+  hosted.assignment = std::move(assignment);
+  hosted.settings = settings;
+  if (is_new) return opener.begin(hosted);
+  hosted.is_reassigned = hosted.is_being_removed();
+  SuspectMonitor::on_assigned(hosted);
+  if (hosted.is_opening() || hosted.is_being_removed()) return;  // applied when that has finished
+  hosted.partition->configure(settings);
+  hosted.partition->assign(hosted.assignment);
+}
+
+void ReplicaManager::configure(const Uuid& topic, const configs::TopicSettings& settings) {
+  if (HW_PLANTED("setting_without_effect")) return;
+  HostedPartitions::Map& all = impl_->partitions.all();
+  for (auto at = all.lower_bound({topic, 0}); at != all.end() && at->first.topic_id == topic; ++at) {
+    HostedPartition& hosted = at->second;
+    hosted.settings = settings;
+    if (!hosted.is_opening() && !hosted.is_being_removed()) hosted.partition->configure(settings);
+  }
+}
+
+void ReplicaManager::remove(const TopicPartition& partition) { impl_->remover.remove(partition); }
+
+io::Future<io::Done> ReplicaManager::settled() { return impl_->partitions.operations().ended(impl_->reactor); }
+
+namespace {
+
+io::Task<void> reply_when(io::Future<io::Done> done, Reply<io::Done> reply) {
+  co_await std::move(done);
+  reply.complete({});
+}
+
+}  // namespace
+
+void ReplicaManager::when_settled(Reply<io::Done> reply) {
+  impl_->tasks.spawn(reply_when(settled(), std::move(reply)));
+}
+
+io::Task<void> ReplicaManager::stop() {
+  co_await impl_->partitions.operations().wait(impl_->reactor);
+  impl_->partitions.stop_serving();
+  impl_->reads.end_all();
+  for (auto& [path, journal] : impl_->store.journals) journal.begin_stop();
+  impl_->closer.close_all();
+  co_await impl_->partitions.operations().wait(impl_->reactor);
+  for (auto& [path, journal] : impl_->store.journals) co_await journal.stop();
+  co_await impl_->folders.remove_scheduled();
+  // An unclaimed log that needed recovery still needs it.
+  for (const FoundLog* log : impl_->unclaimed())
+    if (log->shutdown == Shutdown::unclean) impl_->health.note_unclean(log->directory);
+}
+
+// -- State and settings
+
+std::vector<LogPosition> ReplicaManager::positions() const {
+  std::vector<LogPosition> positions = impl_->partitions.positions();
+  for (const FoundLog* log : impl_->unclaimed()) positions.push_back(position_of(*log));
+  return positions;
+}
+
+bool ReplicaManager::clean(std::size_t directory) const { return impl_->health.is_clean(directory); }
+
+void ReplicaManager::when_written(std::uint64_t bytes, Reply<io::Done> reply) {
+  impl_->flusher.when_written(bytes, std::move(reply));
+}
+
+std::vector<OfflineLog> ReplicaManager::take_offline() { return impl_->health.take_offline(); }
+
+std::vector<MisplacedLog> ReplicaManager::take_misplaced() { return impl_->opener.take_misplaced(); }
+
+void ReplicaManager::fail_directory(std::size_t number, const std::string& reason) {
+  if (!impl_->health.fail(number)) return;
+  for (auto& [id, hosted] : impl_->partitions.all())
+    if (hosted.partition != nullptr && hosted.partition->identity().directory == number) hosted.partition->fail(reason);
+}
+
+void ReplicaManager::mark_directory_missing(std::size_t number) { impl_->health.mark_missing(number); }
+
+bool ReplicaManager::directory_failed(std::size_t number) const { return impl_->health.has_failed(number); }
+
+const std::vector<LogDirs::Directory>& ReplicaManager::directories() const { return impl_->options.directories; }
+
+void ReplicaManager::set_leadership_listener(LeadershipListener* listener) { impl_->leadership = listener; }
+
+void ReplicaManager::set_isr_change_sender(IsrChangeSender* sender) { impl_->in_sync = sender; }
+
+void ReplicaManager::on_in_sync_answer(const TopicPartition& partition, Epoch asked_in,
+                                       const replica::InSyncAnswer& answer) {
+  const auto serving = impl_->partitions.serving(partition);
+  if (serving.has_value()) (*serving)->partition->on_in_sync_answer(asked_in, answer);
+}
+
+void ReplicaManager::set_brokers(replica::Brokers brokers) { impl_->brokers = std::move(brokers); }
+
+void ReplicaManager::set_following_listener(FollowingListener* listener) { impl_->following = listener; }
+
+void ReplicaManager::set_probe_results(const replica::ProbeResults& results) {
+  impl_->followers.set_probe_results(results);
+}
+
+LeaderLease& ReplicaManager::lease() { return impl_->lease; }
+
+SchemaValidator& ReplicaManager::schemas() const { return impl_->schemas; }
+
+DiskActivity& ReplicaManager::disk_activity(std::size_t directory) {
+  return impl_->store.disks[impl_->options.directories[directory].path];
+}
+
+void ReplicaManager::set_disk_state(replica::DiskState state) { impl_->disk_state = state; }
+replica::DiskState ReplicaManager::disk_state() const { return impl_->disk_state; }
+
+quota::ReplicationThrottle& ReplicaManager::leader_throttle() { return impl_->reads.leader_throttle(); }
+quota::ReplicationThrottle& ReplicaManager::follower_throttle() { return impl_->follower_throttle; }
+quota::ReplicationThrottle& ReplicaManager::move_throttle() { return impl_->mover.throttle(); }
+void ReplicaManager::set_cordoned(std::vector<bool> cordoned) { impl_->health.set_cordoned(std::move(cordoned)); }
+
+void ReplicaManager::set_compaction(const CompactionSettings& settings) { impl_->cleaner.configure(settings); }
+
+const HostedPartitions& ReplicaManager::hosted() const { return impl_->partitions; }
+HostedPartitions& ReplicaManager::hosted() { return impl_->partitions; }
+
+void ReplicaManager::reopen(const TopicPartition& partition) { impl_->opener.reopen(partition); }
+
+io::Future<Result<void>> ReplicaManager::note_compacted(const Partition& partition, Offset end) {
+  const Partition::Identity& identity = partition.identity();
+  return impl_->log_dirs.note_compacted({{identity.directory, identity.topic, identity.id.index}, end});
+}
+
+ReplicaManagerCounters ReplicaManager::counters() const {
+  JournalCounters journals;
+  for (const auto& [path, journal] : impl_->store.journals) journals += journal.counters();
+  return {.partitions = impl_->partition_counters,
+          .store = impl_->store_counters,
+          .journal = journals,
+          .reads = impl_->reads.reads(),
+          .partitions_read = impl_->reads.partitions_read(),
+          .reads_parked = impl_->reads.reads_parked(),
+          .timeouts = impl_->appends.timeouts(),
+          .producers_expired = impl_->producer_expiry.producers_expired(),
+          .compactions = impl_->cleaner.compactions(),
+          .set_asides = impl_->set_aside.counters().truncations,
+          .set_aside_failures = impl_->set_aside.counters().failures};
+}
+
+Partition* ReplicaManager::find(const TopicPartition& partition) {
+  HostedPartition* hosted = impl_->partitions.find(partition);
+  return hosted == nullptr ? nullptr : hosted->partition.get();
+}
+
+// -- Requests
+
+void ReplicaManager::append(std::vector<AppendPart> parts, AppendOptions options,
+                            Reply<std::vector<AppendOutcome>> reply) {
+  impl_->appends.append(std::move(parts), options, std::move(reply));
+}
+
+bool ReplicaManager::append_here(AppendCall& call) { return impl_->appends.append_here(call); }
+
+void ReplicaManager::begin_transactions(std::vector<TransactionQuery> queries,
+                                        Reply<std::vector<TransactionResult>> reply) {
+  impl_->appends.begin_transactions(std::move(queries), std::move(reply));
+}
+
+void ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
+                          Reply<std::vector<ReadOutcome>> reply) {
+  impl_->reads.read(std::move(parts), options, watch, std::move(reply));
+}
+
+void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watch); }
+
+ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); }
+
+void ReplicaManager::find_offsets(std::vector<OffsetQuery> queries, Isolation isolation,
+                                  Reply<std::vector<OffsetResult>> reply) {
+  impl_->queries.find_offsets(std::move(queries), isolation, std::move(reply));
+}
+
+void ReplicaManager::delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply) {
+  impl_->queries.delete_records(std::move(queries), std::move(reply));
+}
+
+void ReplicaManager::find_epoch_ends(std::vector<EpochQuery> queries, Reply<std::vector<EpochResult>> reply) {
+  impl_->queries.find_epoch_ends(std::move(queries), std::move(reply));
+}
+
+void ReplicaManager::describe_producers(std::vector<ProducersQuery> queries,
+                                        Reply<std::vector<ProducersResult>> reply) {
+  impl_->queries.describe_producers(std::move(queries), std::move(reply));
+}
+
+void ReplicaManager::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
+  impl_->truncator.truncate(partition, end, std::move(reply));
+}
+
+void ReplicaManager::restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply) {
+  impl_->truncator.restart(partition, start, std::move(reply));
+}
+
+void ReplicaManager::restart(const TopicPartition& partition, RemoteHistory history, Reply<ErrorCode> reply) {
+  impl_->truncator.restart(partition, std::move(history), std::move(reply));
+}
+
+std::vector<LogDescription> ReplicaManager::describe_logs() const { return impl_->queries.describe_logs(); }
+
+void ReplicaManager::move_logs(std::vector<MoveQuery> queries, Reply<std::vector<ErrorCode>> reply) {
+  std::vector<ErrorCode> results;
+  results.reserve(queries.size());
+  for (const MoveQuery& query : queries) results.push_back(impl_->mover.begin(query));
+  reply.complete(std::move(results));
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,62 @@
+// Moves a log to another directory of its node (AlterReplicaLogDirs, KIP-113). Closed segments are copied while the
+// replica stays online. Then the log is closed, the rest is copied, the copy is renamed and the old folder is deleted;
+// meanwhile clients get NOT_LEADER_OR_FOLLOWER and retry. See engine/log/dirs/move_recovery.h for crashes.
+// Kafka: ReplicaManager.alterReplicaLogDirs, ReplicaAlterLogDirsThread, LogManager.replaceCurrentWithFutureLog.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "engine/log/cleaner/log_cleaner.h"
+#include "engine/log/dirs/log_dir_health.h"
+#include "engine/log/dirs/log_dirs_proxy.h"
+#include "engine/log/dirs/log_folders.h"
+#include "engine/replication/partition/hosted_partitions.h"
+#include "engine/replication/replica_manager/read_processor.h"
+#include "engine/replication/replica_manager/replica_opener.h"
+#include "foundation/base/log.h"
+#include "io/reactor.h"
+#include "machines/quota/replication_throttle.h"
+
+namespace highwater::engine {
+
+class ReplicaMover {
+ public:
+  ReplicaMover(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
+               LogDirHealth& health, LogFolders& folders, ReadProcessor& reads, ReplicaOpener& opener,
+               LogCleaner& cleaner);
+
+  // Starts a move in the background. A move to the log's current directory cancels a running one.
+  ErrorCode begin(const MoveQuery& query);
+  // Shared by all moves of this core.
+  quota::ReplicationThrottle& throttle() { return throttle_; }
+
+ private:
+  using State = HostedPartition::State;
+
+  HostedPartition* find(const TopicPartition& id, std::uint64_t number);
+  io::Task<void> move_log(TopicPartition id, std::uint64_t number, std::string path);
+  io::Task<io::IoStatus> copy_online(TopicPartition id, std::uint64_t number);
+  bool is_far_behind(const LogStore& store, Offset copied_end) const;
+  io::Task<io::IoStatus> copy_sealed(TopicPartition id, std::uint64_t number);
+  io::Task<bool> wait_for_throttle(TopicPartition id, std::uint64_t number, std::size_t bytes);
+  io::Task<State> change_directory(HostedPartition& hosted);
+  io::Task<bool> switch_folders(HostedPartition& hosted, LogPosition position);
+  io::Task<bool> promote_future(HostedPartition& hosted, std::string target, LogPosition position);
+  io::Task<bool> rename_durably(std::string copy, std::string target);
+
+  io::Reactor& reactor_;
+  Logger logger_;
+  HostedPartitions& partitions_;
+  LogDirsProxy& log_dirs_;
+  LogDirHealth& health_;
+  LogFolders& folders_;
+  ReadProcessor& reads_;
+  ReplicaOpener& opener_;
+  LogCleaner& cleaner_;
+  quota::ReplicationThrottle throttle_;
+  std::uint64_t last_ = 0;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine
