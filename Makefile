@@ -27,8 +27,9 @@ setup-lint: setup
 build: setup-build ## install what is missing, build build/release/bin/highwater and its services
 	@build_support/build.sh release highwater highwater-services
 
-run: build ## build, start `highwater dev`, say what to do next
-	@exec build/release/bin/highwater dev
+run: setup-build ## start `highwater dev` as soon as the broker is built; the tools and services follow
+	@build_support/build.sh release highwater_run
+	@exec build/release/run/highwater dev
 
 demo: setup ## three nodes, the package index streamed in, `kill -9` of a leader: watch what happens
 	@build_support/build.sh release highwater

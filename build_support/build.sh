@@ -6,6 +6,9 @@ preset=$1
 shift
 mkdir -p build
 log=build/$preset.log
+# Two builds in one tree would overwrite each other's files. `make run` builds in the background, and so does the gate.
+exec 9> "build/$preset.lock"
+flock -n 9 || { echo "waiting for another build of $preset"; flock 9; }
 started=$SECONDS
 if [ ! -f "build/$preset/build.ninja" ]; then
   # Debian's compilers have the version in their names. Other systems' have not.

@@ -176,8 +176,18 @@ highwater_room(node/process DEPS program/daemon program/launcher foundation/base
   engine/remote/storage object_store LIBRARIES Threads::Threads)
 highwater_room(node/scripts DEPS machines/configs node/config node/process)
 file(GLOB main_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/main/*.cc)
-add_executable(highwater ${main_sources})
-target_link_libraries(highwater PRIVATE node_format node_init node_process node_scripts tools)
+add_library(node_main OBJECT ${main_sources})
+target_link_libraries(node_main PUBLIC node_format node_init node_process node_scripts)
+add_executable(highwater $<TARGET_OBJECTS:node_main>)
+target_link_libraries(highwater PRIVATE node_main tools)
+# What `make run` starts: the same program without the tools. Its highwater-services builds the real one first.
+highwater_room(tools/none)
+add_executable(highwater_run $<TARGET_OBJECTS:node_main>)
+target_link_libraries(highwater_run PRIVATE node_main tools_none)
+set_target_properties(highwater highwater_run PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+set_target_properties(highwater_run PROPERTIES OUTPUT_NAME highwater RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/run)
+add_custom_command(TARGET highwater_run POST_BUILD COMMAND ${CMAKE_COMMAND} -E create_symlink
+  ${CMAKE_SOURCE_DIR}/build_support/build_and_run_services.py $<TARGET_FILE_DIR:highwater_run>/highwater-services)
 foreach(room node_process node_scripts)
   target_compile_definitions(${room} PRIVATE HIGHWATER_VERSION="${PROJECT_VERSION}")
 endforeach()
@@ -197,7 +207,7 @@ endforeach()
 # glibc gives large blocks back to the kernel after each request, and fetching them again costs more than a whole fetch
 # of 1 MiB. The sanitizers bring an allocator of their own.
 if(NOT HIGHWATER_SANITIZE)
-  target_link_libraries(highwater PRIVATE PkgConfig::JEMALLOC)
+  target_link_libraries(node_main INTERFACE PkgConfig::JEMALLOC)
 endif()
 
 highwater_parser_tests(foundation/base foundation/wire foundation/compress protocol/records machines/configs server/network
