@@ -10,7 +10,7 @@ export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 
-.PHONY: help setup-build setup setup-lint build run demo test test-full test-parsers lint lint-workflows dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint build run demo test test-full test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden bench hostile interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -38,17 +38,22 @@ demo: setup ## three nodes, the package index streamed in, `kill -9` of a leader
 test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=engine/log/storage or ONLY=kcat runs one
 	@build_support/test.sh "$(ONLY)"
 
-test-full: ## all of that, linters, sanitizers on every module, 200 simulator seeds, the full interop matrix and other platforms
-	@$(MAKE) --no-print-directory -j1 test lint lint-workflows asan sim interop image-test kubernetes-test portability-test SEEDS=200 ONLY=
+test-full: ## all of that, linters and sanitizers on every module, link tests, 200 simulator seeds, the full interop matrix, other platforms
+	@$(MAKE) --no-print-directory -j1 test lint lint-workflows test-links asan tsan sim interop image-test kubernetes-test portability-test \
+	  TIDY=--all SEEDS=200 ONLY=
+
+test-links: setup ## compile every file alone, and link every module with only its declared dependencies
+	@build_support/build.sh dev all all_programs
+	@ctest --test-dir build/dev -L link --no-tests=error
 
 test-parsers: setup ## ASan and UBSan on the modules that parse outside input
 	@build_support/build.sh asan-quick parser_tests
 	@ctest --test-dir build/asan-quick -L parser -j $(JOBS) --no-tests=error
 
-lint: python ## ruff, mypy, tsc, eslint and clang-tidy
+lint: python ## ruff, mypy, tsc, eslint, and clang-tidy on what has changed; TIDY=--all for every file
 	@console/check.sh
-	@build_support/build.sh release all
-	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 build_support/tidy/clang_tidy.py build/release $(TIDY)
+	@build_support/build.sh release generated
+	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 -B build_support/tidy/clang_tidy.py build/release $(TIDY)
 
 lint-workflows: ## actionlint, from conda-forge, on the release workflow
 	@if bin=$$(build_support/conda_tools.sh actionlint=1.7 shellcheck); then PATH=$$bin:$$PATH actionlint; \
@@ -107,7 +112,8 @@ kubernetes-test: setup ## the Helm chart on a real API server, with its pods in 
 
 interop-smoke: setup ## the part of it that fits into four minutes
 	@build_support/build.sh release highwater own_client
-	@tests/interop/run.sh smoke
+	@set -o pipefail; tests/interop/run.sh smoke 2>&1 | tee build/interop_smoke.log
+	@python3 -B build_support/gate/skips.py build/interop_smoke.log
 
 install: setup-build ## build; program, tools, man pages, completion and service below PREFIX=/usr/local (and DESTDIR)
 	@$(AS_OWNER) build_support/build.sh release highwater highwater-services

@@ -3,12 +3,13 @@
 # With NAME (a module such as engine/log/storage, or a black box such as kcat), builds and runs that test alone.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-started=$SECONDS
-jobs=${JOBS:-$(nproc)}
-targets=(all flood)
-selection=()
+source build_support/gate/phases.sh
+# Black boxes spend most of their time waiting, so more tests run than there are cores.
+jobs=$((${JOBS:-$(nproc)} + 2))
+status=0
 
-if [ -n "${1:-}" ]; then
+test_one() {
+  local known name targets
   build_support/build.sh release generated
   known=$(ctest --test-dir build/release -N | sed -n 's/^ *Test *#[0-9]*: //p')
   name=${1%/}
@@ -23,8 +24,7 @@ if [ -n "${1:-}" ]; then
     printf 'There is no test named %s. The tests are:\n%s\n' "$1" "$(sort <<< "$known" | xargs | fold -s -w 120)" >&2
     exit 2
   fi
-  selection=(-R "^$name\$")
-  labelled() { grep -q "Test *#" <<< "$(ctest --test-dir build/release -N "${selection[@]}" -L "$1")"; }
+  labelled() { grep -q "Test *#" <<< "$(ctest --test-dir build/release -N -R "^$name\$" -L "$1")"; }
   if labelled blackbox; then
     targets=(blackbox_programs)
   elif labelled guard; then
@@ -37,11 +37,22 @@ if [ -n "${1:-}" ]; then
       *) targets=("${name}_test") ;;
     esac
   fi
-fi
+  build_support/build.sh release "${targets[@]}"
+  run_ctest release one -R "^$name\$" || status=1
+  report_skips build/release/one.xml || status=1
+}
 
-build_support/build.sh release "${targets[@]}"
-status=0
-# Black boxes spend most of their time waiting, so more tests run than there are cores.
-ctest --test-dir build/release "${selection[@]}" -j $((jobs + 2)) --output-on-failure --no-tests=error || status=1
-echo "make test took $((SECONDS - started)) s"
+# The other tests are compiled in the time that the first ones leave idle.
+test_all() {
+  phase "product build (make test)" build_support/build.sh release highwater highwater-services
+  in_background phase "test build (background)" nice build_support/build.sh release all blackbox_programs > build/test_build.log 2>&1
+  phase "tests of the product alone" run_ctest release first -L product_only -j $jobs || status=1
+  wait "$background" || { cat build/test_build.log; exit 1; }
+  tail -n 2 build/test_build.log
+  phase "other tests" run_ctest release second -LE 'product_only|link' -j $jobs || status=1
+  report_skips build/release/{first,second}.xml || status=1
+}
+
+if [ -n "${1:-}" ]; then test_one "$1"; else test_all; fi
+echo "make test $([ $status -eq 0 ] && echo passed || echo FAILED) in $SECONDS s"
 exit $status

@@ -2,7 +2,9 @@ add_subdirectory(toolchain)
 
 # Guards: each is a program that fails when a rule of the tree is broken, and has fixtures that show it failing.
 add_test(NAME tidy COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/tidy/tidy.py ${CMAKE_SOURCE_DIR})
-add_test(NAME tidy_rules COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/tidy/tidy_test.py)
+add_test(NAME tidy_rules COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/tidy/tidy_test.py -v)
+add_test(NAME lint_scope COMMAND python3 -B ${CMAKE_SOURCE_DIR}/build_support/tidy/clang_tidy_test.py -v)
+add_test(NAME gate COMMAND python3 -B ${CMAKE_SOURCE_DIR}/build_support/gate/gate_test.py -v)
 add_test(NAME type_names COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/tidy/type_names.py)
 add_test(NAME format COMMAND ${CMAKE_SOURCE_DIR}/build_support/tidy/format.sh)
 add_test(NAME schema_compiler COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/schema_compiler/compiler_test.py)
@@ -12,7 +14,7 @@ add_test(NAME setup COMMAND python3 ${CMAKE_SOURCE_DIR}/build_support/setup_test
 add_test(NAME another_llvm_beside_ours COMMAND ${CMAKE_SOURCE_DIR}/build_support/cmake/archiver_test.sh)
 add_test(NAME differential_comparison COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/differential/normal_test.py)
 set_tests_properties(tidy tidy_rules type_names format schema_compiler unity_files system_update setup another_llvm_beside_ours differential_comparison
-                     PROPERTIES LABELS guard TIMEOUT 600)
+                     lint_scope gate PROPERTIES LABELS guard TIMEOUT 600)
 
 # A room whose code calls upwards does not link (build_support/cmake/rooms.cmake makes this test for every room).
 add_library(guard_lower_floor STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/build_support/tidy/fixtures/link/lower.cc)
@@ -20,7 +22,8 @@ add_executable(guard_hidden_call EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/build_supp
 target_link_libraries(guard_hidden_call PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,guard_lower_floor>)
 add_test(NAME hidden_call_upwards_does_not_link
          COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target guard_hidden_call)
-set_tests_properties(hidden_call_upwards_does_not_link PROPERTIES LABELS guard WILL_FAIL TRUE RUN_SERIAL TRUE)
+set_tests_properties(hidden_call_upwards_does_not_link PROPERTIES
+  LABELS "guard;link" PASS_REGULAR_EXPRESSION "error: undefined symbol: upper_floor\\(\\)" RUN_SERIAL TRUE)
 
 add_test(NAME readme COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/docs/readme_test.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(readme PROPERTIES LABELS blackbox TIMEOUT 1200 RUN_SERIAL TRUE)
@@ -37,7 +40,6 @@ add_executable(own_client interop/own_client/main.cc)
 target_link_libraries(own_client PRIVATE client io_linux)
 add_executable(library_round_trip interop/library_round_trip/main.cc)
 target_link_libraries(library_round_trip PRIVATE client_library)
-add_subdirectory(blackbox)
 
 add_test(NAME hostile COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/hostile_test.py $<TARGET_FILE:highwater>)
 add_test(NAME hostile_flood COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/flood_test.py
@@ -45,6 +47,7 @@ add_test(NAME hostile_flood COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/fl
 add_test(NAME hostile_long_requests COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/hostile/long_requests_test.py
          $<TARGET_FILE:highwater>)
 set_tests_properties(hostile hostile_flood hostile_long_requests PROPERTIES LABELS blackbox TIMEOUT 1200 COST 100)
+set_property(TEST hostile hostile_long_requests APPEND PROPERTY LABELS product_only)
 add_custom_target(blackbox_programs)
 add_dependencies(blackbox_programs highwater highwater_client endurance flood)
 
@@ -103,3 +106,6 @@ target_link_libraries(transform_driver PRIVATE services_connect_transforms servi
 add_executable(mysql_catalog blackbox/mysql_catalog.cc)
 target_link_libraries(mysql_catalog PRIVATE services_connectors_mysql_schema)
 add_dependencies(blackbox_programs mysql_catalog)
+add_dependencies(blackbox_programs services_connectors_mysql_test highwater_run)
+
+add_subdirectory(blackbox)

@@ -5,8 +5,6 @@
 #   GENERATED  sources made at build time
 #   HOT        regular expression of the sources that run per record or batch; the others become the target NAME_cold
 
-add_custom_target(link_tests)
-
 function(highwater_room path)
   cmake_parse_arguments(ROOM "" "HOT" "DEPS;LIBRARIES;GENERATED;TEST_DEPS" ${ARGN})
   string(REPLACE "/" "_" name ${path})
@@ -40,7 +38,6 @@ function(highwater_room path)
   # The link test: all of the room, the rooms it names and an empty main. A hidden call upwards does not link.
   if(sources OR ROOM_GENERATED)
     add_executable(${name}_link EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/build_support/cmake/empty_main.cc)
-    add_dependencies(link_tests ${name}_link)
     target_link_libraries(${name}_link PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${name}>)
     set_target_properties(${name}_link PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/link)
   endif()

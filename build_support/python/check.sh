@@ -17,7 +17,7 @@ files=$(git ls-files -co --exclude-standard '*.py')
 $tools/bin/ruff check --quiet --config $here/ruff.toml --cache-dir $tools/ruff $files || status=1
 # Scripts of different folders share names (main.py, run.py), so mypy reads one folder after the other.
 for folder in $(printf '%s\n' $files | grep -v '^tests/' | xargs -n 1 dirname | sort -u); do
-  MYPYPATH=tests/support:tests/interop:build_support/tidy \
+  MYPYPATH=tests/support:tests/interop:build_support/tidy:build_support/gate \
     $tools/bin/mypy --config-file $here/mypy.ini --cache-dir $tools/mypy "$folder"/*.py || status=1
 done
 $tools/bin/python packaging/monitoring/generate_dashboards.py --check || status=1

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""clang_tidy.py BUILD [--all]: runs clang-tidy on every translation unit of a tree whose generated sources exist, tests included.
+"""clang_tidy.py BUILD [--all]: runs clang-tidy on the changed C++ files (gate/changes.py), in a tree whose generated sources exist.
 
-The files in unlinted.txt are older than the check and exempt. A unit is skipped if its input is the same as when it passed: on
-this machine, or in the commit that passed_commit.txt names. With --all, none is skipped.
+A file is checked as part of a translation unit that includes it, or alone if there is none. A unit is skipped if it has passed on
+this machine with the same input. With --all, every unit runs. The files in unlinted.txt are older than the check and exempt.
 """
 
 import json
@@ -13,29 +13,34 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from functools import cache
 from hashlib import sha256
 from itertools import pairwise
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "gate"))
+
+from changes import changes, git  # noqa: E402
+
 PROGRAM = "clang-tidy-22"  # unlike 19, it does not analyze system headers
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "highwater" / PROGRAM
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-SETTINGS = [ROOT / ".clang-tidy", HERE / "unlinted.txt"]
-RECORD = HERE / "passed_commit.txt"
-GENERATOR_INPUT = ("schemas/", "build_support/schema_compiler/")  # of the headers in the build directory
-EXEMPT = {ROOT / line for line in (HERE / "unlinted.txt").read_text().splitlines() if not line.startswith("#")}
+ROOT = Path(__file__).resolve().parents[2]
+CHECKS = ROOT / ".clang-tidy"
+UNLINTED = ROOT / "build_support/tidy/unlinted.txt"
+EXEMPT = {ROOT / line for line in UNLINTED.read_text().splitlines() if not line.startswith("#")}
+FOLDERS = [ROOT / name for name in ("src", "sim", "tests", "bench", "include", "examples")]
+
+
+@dataclass
+class Unit:
+    file: Path
+    flags: list[str]
+    inputs: dict[Path, str]  # the hash of each file that it reads, except system headers
 
 
 def is_linted(path: Path) -> bool:
-    return path not in EXEMPT and any(path.is_relative_to(ROOT / top) for top in ("src", "sim", "tests", "bench"))
-
-
-def sources_of(unit: Path) -> list[Path]:
-    if unit.parent.name != "unity":
-        return [unit.resolve()]
-    return [(unit.parent / name).resolve() for name in re.findall(r'#include "(.*\.cc)"', unit.read_text())]
+    return path.suffix in (".cc", ".h") and path not in EXEMPT and any(map(path.is_relative_to, FOLDERS))
 
 
 def parser_flags(command: str) -> list[str]:
@@ -53,65 +58,83 @@ def scan(path: Path, folders: tuple[Path, ...]) -> tuple[str, list[Path]]:
     return sha256(text.encode()).hexdigest(), [found.resolve() for found in candidates if found.is_file()]
 
 
-def inputs_of(unit: Path, flags: list[str]) -> dict[Path, str]:
-    """The hashes of all files that decide the findings, except system headers."""
+def unit_of(file: Path, flags: list[str]) -> Unit:
     folders = tuple(Path(flag[2:]) for flag in flags if flag.startswith(f"-I{ROOT}"))
     hashes: dict[Path, str] = {}
-    pending = [unit, *SETTINGS]
+    pending = [file, CHECKS, UNLINTED]
     while pending:
         if (path := pending.pop()) not in hashes:
             hashes[path], includes = scan(path, folders)
             pending += includes
-    return hashes
+    return Unit(file, flags, hashes)
 
 
-def git(*arguments: str) -> list[str]:
-    return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+def compiled_units(build: Path) -> list[Unit]:
+    commands = {Path(entry["file"]): entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())}
+    return [unit_of(file.resolve(), parser_flags(command)) for file, command in commands.items() if file.exists()]
 
 
-def unchanged_files() -> set[Path]:
-    """The files that are as in the recorded commit. None if it is missing from this clone or used another linter."""
-    program, commit = RECORD.read_text().splitlines()[-1].split()
-    try:
-        changed = git("diff", "--name-only", "--no-renames", commit)
-        recorded = git("ls-tree", "-r", "--name-only", commit)
-    except (OSError, subprocess.CalledProcessError):
-        return set()
-    if program != PROGRAM or any(name.startswith(GENERATOR_INPUT) for name in changed):
-        return set()
-    return {ROOT / name for name in set(recorded) - set(changed)}
+def covering(files: list[Path], units: list[Unit], chosen: list[Unit], build: Path) -> list[Unit]:
+    """Extends `chosen` until each file is part of a unit. A header is best checked with its own module, which instantiates it."""
+    covered = {path for unit in chosen for path in unit.inputs}
+    for file in sorted(files, key=lambda path: (path.suffix != ".cc", path)):
+        if file in covered:
+            continue
+        including = [unit for unit in units if file in unit.inputs]
+        if including:
+            unit = min(including, key=lambda unit: (file.with_suffix(".cc") not in unit.inputs, len(unit.inputs)))
+        else:
+            folders = (ROOT / "src", ROOT / "include", ROOT / "sim", ROOT, build / "generated")
+            unit = unit_of(file, ["-w", "-xc++", "-std=c++23", *(f"-I{folder}" for folder in folders)])
+        chosen.append(unit)
+        covered.update(unit.inputs)
+    return chosen
 
 
-def lint(build: Path, entry: dict[str, str], unchanged: set[Path] | None) -> list[str]:
-    """Returns the findings of one entry of compile_commands.json. Without `unchanged`, it is never skipped."""
-    flags = parser_flags(entry["command"])
-    inputs = inputs_of(Path(entry["file"]), flags)
-    stamp = PASSED / sha256(" ".join([*flags, *inputs.values()]).replace(str(ROOT), "").encode()).hexdigest()
-    if unchanged is not None and (stamp.exists() or all(path in unchanged or path.is_relative_to(build) for path in inputs)):
+def lint(build: Path, unit: Unit, may_skip: bool) -> list[str]:
+    stamp = PASSED / sha256(" ".join([*unit.flags, *unit.inputs.values()]).replace(str(ROOT), "").encode()).hexdigest()
+    if may_skip and stamp.exists():
         return []
-    done = subprocess.run([PROGRAM, "--quiet", entry["file"], "--", *flags], cwd=build, capture_output=True, text=True)
-    errors = re.findall(r"(?m)^(.+?)(:\d+:\d+: error: .*)$", done.stdout)
-    if done.returncode != 0 and not errors:
-        return [f"{entry['file']}: {done.stdout}{done.stderr}"]
-    findings = [f"{path}{text}" for name, text in errors if (path := (build / name).resolve()) not in EXEMPT]
+    done = subprocess.run([PROGRAM, "--quiet", f"--config-file={CHECKS}", unit.file, "--", *unit.flags],
+                          cwd=build, capture_output=True, text=True)
+    errors = [((build / name).resolve(), text) for name, text in re.findall(r"(?m)^(.+?)(:\d+:\d+: error: .*)$", done.stdout)]
+    if done.returncode not in (0, 1) or done.returncode == 1 and not errors:
+        return [f"{unit.file}: {done.stdout}{done.stderr}"]
+    # After a compile error the checks are incomplete, so it counts in an exempt file too.
+    findings = [f"{path}{text}" for path, text in errors if path not in EXEMPT or "[clang-diagnostic-error]" in text]
     if not findings:
         stamp.touch()
     return findings
 
 
+def new_exemptions(base: str) -> list[str]:
+    """Files may move, so only their names are compared."""
+    before = {Path(line).name for line in git(ROOT, "show", f"{base}:{UNLINTED.relative_to(ROOT)}")}
+    return [f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT if path.name not in before]
+
+
 def main() -> int:
-    build, started = Path(sys.argv[1]).resolve(), time.monotonic()
-    entries = {entry["file"]: entry for entry in json.loads((build / "compile_commands.json").read_text())}
-    units = [entry for file, entry in entries.items() if any(map(is_linted, sources_of(Path(file))))]
+    build, started, is_forced = Path(sys.argv[1]).resolve(), time.monotonic(), "--all" in sys.argv[2:]
+    changed = None if is_forced else changes(ROOT)
+    reported = set(new_exemptions(changed.base) if changed else [])
+    for finding in sorted(reported):
+        print(finding)
+    compiled = compiled_units(build)
+    if changed and CHECKS not in changed.files:
+        files = [path for path in changed.files if is_linted(path) and path.exists()]
+        units = covering(files, compiled, [], build)
+        scope = f"changed since {changed.base[:12]}"
+    else:
+        files = [path for folder in FOLDERS for path in folder.rglob("*") if is_linted(path)]
+        units = covering(files, compiled, [unit for unit in compiled if any(path.suffix == ".cc" and is_linted(path) for path in unit.inputs)], build)
+        scope = "of the whole tree"
     PASSED.mkdir(parents=True, exist_ok=True)
-    unchanged = None if "--all" in sys.argv[2:] else unchanged_files()
-    reported: set[str] = set()
     with ThreadPoolExecutor(int(os.environ.get("JOBS") or len(os.sched_getaffinity(0)))) as pool:
-        for findings in pool.map(lambda entry: lint(build, entry, unchanged), units):
+        for findings in pool.map(lambda unit: lint(build, unit, not is_forced), units):
             for finding in sorted(set(findings) - reported):
                 print(finding, flush=True)
             reported.update(findings)
-    print(f"clang-tidy: {len(reported)} findings in {len(units)} units, {time.monotonic() - started:.0f} s")
+    print(f"clang-tidy: {len(reported)} findings in {len(files)} files {scope}; {len(units)} units, {time.monotonic() - started:.0f} s")
     return 1 if reported else 0
 
 

@@ -69,8 +69,9 @@ class Format(unittest.TestCase):
     def test_clang_format_refuses_another_layout(self):
         fixture = os.path.join(HERE, "fixtures", "format", "other_layout.cc")
         run = subprocess.run(["clang-format-19", "--dry-run", "-Werror", "--style=file:" + os.path.join(HERE, "..", "..", ".clang-format"),
-                              fixture], capture_output=True)
+                              fixture], capture_output=True, text=True)
         self.assertNotEqual(0, run.returncode)
+        self.assertIn("-Wclang-format-violations", run.stderr)
 
     @unittest.skipUnless(shutil.which("clang-tidy-22"), "NOT RUN: `make setup-lint` installs clang-tidy")
     def test_clang_tidy_refuses_a_use_after_move(self):

@@ -218,7 +218,9 @@ class InternalKeys(KeysTest):
 
     def test_format_takes_the_unstable_metadata_version_only_with_its_key(self):
         for release in (("--release-version", "4.4-IV0"), ("--feature", "metadata.version=31")):
-            self.assertNotEqual(run("format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c", self.config(), "--standalone", *release).returncode, 0)
+            done = run("format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c", self.config(), "--standalone", *release)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("4.4-IV0", done.stderr)
         self.start(unstable_feature_versions_enable="true")
         self.assertEqual(self.versions(), (5, 31, 31))
 

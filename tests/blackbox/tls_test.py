@@ -227,6 +227,7 @@ class Reload(TlsTest):
         self.assertTrue(self.connect(self.ca.context(self.keystore)).api_versions())
         with self.assertRaises(OSError):
             self.connect().api_versions()
+        self.node.wait_for("peer did not return a certificate")
         self.node.stop()
         trusted.unlink()
         self.refused(run("server", self.tls_config()), 1, "dynamic configuration of listener SSL", "trusted.pem")
