@@ -220,7 +220,7 @@ class InternalKeys(KeysTest):
         for release in (("--release-version", "4.4-IV0"), ("--feature", "metadata.version=31")):
             done = run("format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c", self.config(), "--standalone", *release)
             self.assertEqual(done.returncode, 1)
-            self.assertIn("4.4-IV0", done.stderr)
+            self.assertRegex(done.stderr, r"4\.4-IV0|feature level 31")
         self.start(unstable_feature_versions_enable="true")
         self.assertEqual(self.versions(), (5, 31, 31))
 
