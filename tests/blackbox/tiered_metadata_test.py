@@ -67,8 +67,9 @@ class TieredMetadata(NodeTest):
         self.start(f"{PARTITIONS_KEY}=2")
         self.delete_topic(METADATA)
         self.node.wait_for(f"Offsets 0 to 17 of {TOPIC}-0")
-        with self.assertRaises(FetchError):
+        with self.assertRaises(FetchError) as caught:
             self.log.fetch(0)
+        self.assertEqual(caught.exception.code, 56)  # KAFKA_STORAGE_ERROR: OFFSET_OUT_OF_RANGE would make consumers skip
         self.write(6)
         self.log.wait_tiered(23)
         self.assertEqual(self.log.offset(EARLIEST), 0)
@@ -110,6 +111,12 @@ class TieredMetadata(NodeTest):
         self.log.wait_tiered(23)
         self.assertEqual(self.starts(), [18])
         self.assertEqual(self.log.values(18), self.written[18:])
+
+    def test_the_first_upload_after_enabling_again_does_not_delay_local_retention(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        self.start("remote.log.manager.task.interval.ms=3600000")  # the upload ends before the next periodic check
+        self.test_disabling_deletes_the_objects_and_enabling_uploads_again()
+        self.assertNotIn("local retention waits", self.node.output)
 
     def test_without_copies_remote_segments_are_read_and_expire(self) -> None:
         self.log.configure({"remote.log.copy.disable": "true", "local.retention.bytes": -2})

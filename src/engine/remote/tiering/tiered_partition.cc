@@ -104,8 +104,12 @@ void TieredPartition::note_enabled_again() {
 }
 
 // Without old segments, no deletion can be under way.
-void TieredPartition::set_uploaded_end(LogStore& store, Offset end) {
+void TieredPartition::rule_out_late_deletions() {
   if (!has_old_segments_ && index().finished().empty()) late_deletions_until_ = {};
+}
+
+void TieredPartition::set_uploaded_end(LogStore& store, Offset end) {
+  rule_out_late_deletions();
   if (shared_.reactor.now() >= late_deletions_until_) return store.set_uploaded_end(end);
   if (!std::exchange(has_old_segments_, true))
     shared_.logger.info("{} was enabled while its remote segments were being deleted; local retention waits for {} s",

@@ -90,6 +90,7 @@ class TieredPartition {
   std::optional<Leading> leading() const;
   const tiering::SegmentIndex& index() const { return *shared_.metadata.find_index(name_.id); }
   bool is_loaded() const { return is_caught_up_ && metadata_.is_loaded(name_.id); }
+  void rule_out_late_deletions();
   void set_uploaded_end(LogStore& store, Offset end);
   void update_follower();
   void update_leader(const Leading& leader);
