@@ -35,7 +35,7 @@ class CrashReport(NodeTest):
             elf = subprocess.run(["readelf", "-Wdl", "--dyn-syms", program], capture_output=True, text=True, check=True).stdout
             if "__asan_init" in elf or "__tsan_init" in elf:
                 self.skipTest("sanitizers replace the hardening")
-            for mark in ("GNU_RELRO", "BIND_NOW", "PIE", "__stack_chk_fail"):
+            for mark in ("GNU_RELRO", "BIND_NOW", "PIE", "__stack_chk_fail", "libjemalloc"):
                 self.assertIn(mark, elf, program)
 
 

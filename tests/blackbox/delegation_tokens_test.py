@@ -9,6 +9,7 @@ from sasl_client import SCRAM, client_settings, password_settings
 from waiting import PATIENCE, until
 
 DISABLED, NOT_FOUND, OWNER_MISMATCH, NOT_ALLOWED, AUTHORIZATION_FAILED, EXPIRED, INVALID_PRINCIPAL_TYPE = range(61, 68)
+TOPIC_AUTHORIZATION_FAILED = 29
 DAY_MS = 86_400_000
 
 
@@ -96,7 +97,7 @@ class DelegationTokens(SaslTest):
         self.tool(*grant, "User:bob", "--operation", "CreateTokens")
         token = create(bob, **for_ann)
         self.assertEqual((visible(bob), visible(eve)), ([token["TokenId"]], []))
-        self.assertNotEqual(bob.create_topic("mine", 1), 0)
+        self.assertEqual(bob.create_topic("mine", 1), TOPIC_AUTHORIZATION_FAILED)
         self.assertEqual(self.connect().scram(*login(token)).create_topic("mine", 1), 0)
         self.tool(*grant, "User:eve", "--operation", "DescribeTokens")
         self.assertEqual(visible(eve), [token["TokenId"]])

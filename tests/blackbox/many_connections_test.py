@@ -33,6 +33,8 @@ def possible_connections():
         except (ValueError, OSError):
             pass
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    if hard - SPARE_DESCRIPTORS < CONNECTIONS * 3 // 4:
+        print(f"NOT RUN: {CONNECTIONS} connections, because ulimit -n is {hard}")
     return min(CONNECTIONS, hard - SPARE_DESCRIPTORS)
 
 

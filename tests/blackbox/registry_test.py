@@ -296,7 +296,7 @@ class Api(RegistryTest):
         until(PATIENCE, "an open transaction", lambda: (frozen.begin(900_000), frozen.put(self.topic, 0, [b"uncommitted"])) == (0, 0))
         self.assertEqual(self.get("/subjects"), ["a"])
         self.assertEqual(self.add("a", V2)["id"], 2)
-        self.assertNotEqual(frozen.end(commits=True), 0)
+        self.assertEqual(frozen.end(commits=True), 90)  # PRODUCER_FENCED
         self.assertEqual(self.registry.metrics()["highwater_registry_malformed_records_total"], 0)
 
 

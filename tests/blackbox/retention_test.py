@@ -1,7 +1,6 @@
 """A log has an end: real nodes delete old segments by size and by age, and what went stays away, also after a kill."""
 
 import os
-import shutil
 import signal
 import struct
 import subprocess
@@ -116,9 +115,8 @@ class Retention(NodeTest):
             self.assertGreaterEqual(self.bytes_of("steady", partition), bound - SEGMENT_BYTES)
             self.assertEqual(self.client.fetch("steady", partition, 0)[0], OUT_OF_RANGE)
             self.assertEqual(self.client.fetch("steady", partition, start)[0], OK)
-        if shutil.which("kcat"):
-            # A consumer that wants to go on where nothing is any more begins with the oldest record that is there.
-            self.assertEqual(self.first_offset_of_kcat("steady"), starts[0])
+        # A consumer that wants to go on where nothing is any more begins with the oldest record that is there.
+        self.assertEqual(self.first_offset_of_kcat("steady"), starts[0])
         for words in ("Incremented log start offset to ", " due to segment deletion",
                       f"due to log retention size {bound} breach. Log size after deletion will be "):
             self.node.wait_for(words)

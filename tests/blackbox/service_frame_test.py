@@ -181,7 +181,8 @@ class SecuredCluster(FrameTest):
         secure = f"https://127.0.0.1:{free_port()}"
         self.platform.start("sample", {"listeners": f"http://127.0.0.1:{port},{secure}", "authentication.method": "NONE",
                                        "listeners.https.ssl.client.auth": "true"}, port=port, ca=None)
-        self.assertRaises(OSError, Http(secure, self.platform.ca).get, "/user")
+        # The server's alert, or its close if that arrives first.
+        self.assertRaisesRegex(OSError, "certificate required|EOF|reset by peer|Broken pipe|closed connection", Http(secure, self.platform.ca).get, "/user")
         stores = write_properties(os.path.join(self.platform.folder, "stores"), {"ssl.keystore.location": self.keystore})
         done = self.platform.command("call", "/user", "--url", secure, "--cacert", self.platform.ca, "--command-config", stores)
         self.assertEqual(done.stdout, "User:ANONYMOUS\n", done)

@@ -42,8 +42,10 @@ class Memory(unittest.TestCase):
             cls.platform.tool("topics", "--create", "--topic", topic, "--partitions", "1")
 
     def assert_within_limit(self, service, idle):
-        if "libjemalloc" in Path(f"/proc/{service.process.pid}/maps").read_text(encoding="utf-8"):  # a sanitizer has its own allocator
+        if "libjemalloc" in Path(f"/proc/{service.process.pid}/maps").read_text(encoding="utf-8"):
             self.assertLessEqual(memory(service, "VmHWM") - idle, LIMIT)
+        else:
+            print("NOT RUN: the memory limit, which holds only with jemalloc")  # a sanitizer has its own allocator
 
     def flood(self, service, requests):
         """Sends 16 requests at a time, and returns how often each status came."""

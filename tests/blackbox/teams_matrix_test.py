@@ -127,6 +127,7 @@ class TwoTeams(unittest.TestCase):
         config = write_properties(folder / "client.properties", self.platform.client | {"sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": login})
         script = commands_of("tour.md", without="Archive the topic as Parquet")  # it needs DuckDB
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
+            print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
         script = re.sub(r"(register |create |events/|consume |TOPIC='|topics=|name=)(packages|sections)", rf"\1{team}.\2", script)
         script = re.sub(r"(STREAM|TABLE|FROM) (packages|sections)", rf"\1 {team}_\2", script)

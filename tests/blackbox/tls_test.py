@@ -260,7 +260,7 @@ class Limits(TlsTest):
         self.start(listeners="SSL://127.0.0.1:0,OUTSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:0", max_connections="2", highwater_cores="1")
         outside = self.node.port_of("OUTSIDE")
         for _ in range(4):
-            with self.assertRaises(ssl.SSLError):
+            with self.assertRaises(ssl.SSLCertVerificationError):
                 connect_tls(outside, self.foreign.context())
         inside, self.port = self.port, outside
         stalled, client = self.stalled(), self.connect()

@@ -31,6 +31,7 @@ class Tour(PageTest):
         duckdb = duckdb_folder()
         script = f"PATH=$PATH:{duckdb}\n{commands_of('tour.md')}" if duckdb else commands_of("tour.md", without="Archive the topic as Parquet")
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
+            print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
         self.data = str(Path(self.folder, "highwater-data"))
         output = self.run_with_services(script)

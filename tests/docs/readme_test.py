@@ -30,7 +30,7 @@ def run_lines(root, lines, started):
     for line in lines:
         if line == "make test":
             with open(os.path.join(root, ".ci", "run"), encoding="utf-8") as gate:
-                assert "make test" in gate.read(), "the change gate does not call make test"
+                assert re.search(r"(?m)^make (--\S+ )*test\b", gate.read()), "the change gate does not call make test"
         elif line == "make run":
             process = subprocess.Popen(["make", "run"], cwd=root, start_new_session=True, stdin=subprocess.DEVNULL)
             started.append(process)
