@@ -10,7 +10,7 @@ log=build/$preset.log
 exec 9> "build/$preset.lock"
 flock -n 9 || { echo "waiting for another build of $preset"; flock 9; }
 started=$SECONDS
-if [ ! -f "build/$preset/build.ninja" ]; then
+if [ ! -f "build/$preset/build.ninja" ] || [ CMakePresets.json -nt "build/$preset/build.ninja" ]; then
   # Debian's compilers have the version in their names. Other systems' have not.
   compilers=()
   command -v clang++-19 > /dev/null || compilers=(-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang)
@@ -45,7 +45,8 @@ if [ -f "$jemalloc" ]; then export LD_PRELOAD=$jemalloc; fi
 export NINJA_STATUS="[%f/%t] "
 if ! cmake --build "build/$preset" --parallel "$jobs" --target "$@" 2>&1 | tee "$log" | show_progress; then
   grep -E -A 12 'error:|FAILED:|undefined reference|undefined symbol' "$log" | head -80
-  echo "The $preset build failed; the whole output is in $log." >&2
+  cp "$log" "build/$preset.failed.log" # a build that waits for the lock overwrites $log
+  echo "The $preset build failed; the whole output is in build/$preset.failed.log." >&2
   exit 1
 fi
 echo "built $preset ($*) in $((SECONDS - started)) s"

@@ -184,7 +184,7 @@ target_link_libraries(highwater PRIVATE node_main tools)
 highwater_room(tools/none)
 add_executable(highwater_run $<TARGET_OBJECTS:node_main>)
 target_link_libraries(highwater_run PRIVATE node_main tools_none)
-set_target_properties(highwater highwater_run PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+set_target_properties(highwater highwater_run tools_none PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 set_target_properties(highwater_run PROPERTIES OUTPUT_NAME highwater RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/run)
 add_custom_command(TARGET highwater_run POST_BUILD COMMAND ${CMAKE_COMMAND} -E create_symlink
   ${CMAKE_SOURCE_DIR}/build_support/build_and_run_services.py $<TARGET_FILE_DIR:highwater_run>/highwater-services)

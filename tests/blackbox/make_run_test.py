@@ -60,6 +60,15 @@ class MakeRun(NodeTest):
         until(PATIENCE, "the registry", lambda: Http(url).get("/readyz").status == 200)
         self.assertEqual(self.node.stop(), 0)
 
+    def test_services_that_crash_restart_without_another_build(self):
+        self.end_build(0)
+        self.node.wait_for("Services:")
+        pid = self.node.process.pid
+        (services,) = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        os.kill(int(services), signal.SIGKILL)
+        until(PATIENCE, "the second start", lambda: self.node.output.count("Services:") == 2)
+        self.assertEqual(self.node.output.count("building release"), 1)
+
     def test_the_broker_stays_when_the_build_fails(self):
         self.end_build(1)
         self.node.wait_for("The build of the services failed. The broker keeps running")
