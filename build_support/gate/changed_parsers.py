@@ -19,7 +19,7 @@ def tests_of(folder: Path, root: Path) -> set[str]:
 
 
 def affected_tests(files: Iterable[Path], root: Path) -> set[str]:
-    """A module changes with a file in its folder, and with a public header that it includes. A fuzz test changes with its inputs."""
+    """A module changes with a file in its folder or a public header that it includes. A fuzz test also changes with its inputs and driver."""
     tests: set[str] = set()
     public_headers = set()
     for file in files:
@@ -27,6 +27,10 @@ def affected_tests(files: Iterable[Path], root: Path) -> set[str]:
             tests |= tests_of(file.parent, root)
         elif file.is_relative_to(root / "tests/fuzz/found"):
             tests.add(file.parent.name)
+        elif file.parent == root / "tests/fuzz" and file.suffix in (".cc", ".h"):
+            tests.update(test for target in (root / "src").rglob("*_fuzz.cc") for test in tests_of(target.parent, root))
+        elif file.is_relative_to(root / "schemas") or file.is_relative_to(root / "build_support/schema_compiler"):
+            tests |= tests_of(root / "src/protocol/messages", root)  # generated from these
         elif file.is_relative_to(root / "include"):
             public_headers.add(str(file.relative_to(root / "include")))
     for source in (root / "src").rglob("*") if public_headers else ():

@@ -3,11 +3,13 @@
 That commit comes from the history, never from a file that a change could edit. If it cannot be told, every file counts as changed.
 """
 
+import re
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
 GATE = "build_support/gate"
+RELEASE_TAG = re.compile(r"tag (v\d+\.\d+\.\d+)")  # an annotated one
 
 
 @dataclass(frozen=True)
@@ -30,8 +32,9 @@ def base_commit(root: Path) -> str | None:
     if git(root, "rev-parse", "--is-shallow-repository") != ["false"]:
         return None
     # `make test-full` passes before a release is tagged. The gate's first commit passed these checks on every file.
-    release = git(root, "describe", "--tags", "--abbrev=0", "--match=v[0-9]*", "HEAD^")
-    return next(iter(release or git(root, "log", "--format=%H", "--reverse", "--", GATE)), None)
+    tags = git(root, "tag", "--merged", "HEAD^", "--sort=-version:refname", "--format=%(objecttype) %(refname:strip=2)")
+    releases = [match[1] for line in tags if (match := RELEASE_TAG.fullmatch(line))]
+    return next(iter(releases or git(root, "log", "--format=%H", "--reverse", "--", GATE)), None)
 
 
 def changes(root: Path) -> Changes | None:

@@ -88,7 +88,8 @@ class Sanitizers(ScratchRepositoryTest):
         self.write("src/http/message.cc", "")
         for name, tests in (("src/http/message.cc", {"http"}), ("src/serde/avro/deleted.h", {"serde_avro", "serde_avro_codec_fuzz"}),
                             ("include/highwater/serde.h", {"serde_avro", "serde_avro_codec_fuzz"}),
-                            ("tests/fuzz/found/http_url_fuzz/empty", {"http_url_fuzz"}), ("README.md", set())):
+                            ("tests/fuzz/found/http_url_fuzz/empty", {"http_url_fuzz"}), ("schemas/api/fetch.schema", {"protocol_messages"}),
+                            ("tests/fuzz/target.h", {"serde_avro", "serde_avro_codec_fuzz"}), ("README.md", set())):
             self.assertEqual(affected_tests([self.root / name], self.root), tests, name)
 
 

@@ -107,21 +107,22 @@ def lint(build: Path, unit: Unit, may_skip: bool) -> list[str]:
     return findings
 
 
-def new_exemptions(base: str) -> list[str]:
-    """Files may move, so only their names are compared."""
-    before = {Path(line).name for line in git(ROOT, "show", f"{base}:{UNLINTED.relative_to(ROOT)}")}
-    return [f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT if path.name not in before]
+def new_exemptions(before: set[Path]) -> set[str]:
+    """A file keeps its exemption if it moves to another folder."""
+    moved = {path.name for path in before if not path.exists()}
+    return {f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT - before if path.name not in moved}
 
 
 def main() -> int:
     build, started, is_forced = Path(sys.argv[1]).resolve(), time.monotonic(), "--all" in sys.argv[2:]
-    changed = None if is_forced else changes(ROOT)
-    reported = set(new_exemptions(changed.base) if changed else [])
+    changed = changes(ROOT)
+    exempt_before = {ROOT / line for line in git(ROOT, "show", f"{changed.base}:{UNLINTED.relative_to(ROOT)}")} if changed else EXEMPT
+    reported = new_exemptions(exempt_before)
     for finding in sorted(reported):
         print(finding)
     compiled = compiled_units(build)
-    if changed and CHECKS not in changed.files:
-        files = [path for path in changed.files if is_linted(path) and path.exists()]
+    if changed and CHECKS not in changed.files and not is_forced:
+        files = [path for path in changed.files | exempt_before if is_linted(path) and path.exists()]
         units = covering(files, compiled, [], build)
         scope = f"changed since {changed.base[:12]}"
     else:

@@ -65,8 +65,16 @@ class Scope(ScratchRepositoryTest):
 
     def test_a_tag_on_the_newest_commit_hides_nothing(self):
         self.commit_three_with_a_fault_in_the_first()
-        self.git("tag", "v1.0.0")
+        self.git("tag", "--message=release", "v1.0.0")
         self.assert_finding_in("src/a.cc")
+
+    def test_only_a_release_ends_the_changes(self):
+        self.commit_three_with_a_fault_in_the_first()
+        self.git("tag", "--message=draft", "v1-draft", "HEAD^")
+        self.git("tag", "v0.9.0", "HEAD^")
+        self.assert_finding_in("src/a.cc")
+        self.git("tag", "--message=release", "v1.0.0", "HEAD^")
+        self.assert_clean()
 
     def test_everything_is_checked_without_a_history(self):
         shutil.rmtree(self.root / ".git")
@@ -94,8 +102,12 @@ class Scope(ScratchRepositoryTest):
         self.assert_finding_in("include/highwater/old.h", text="clang-diagnostic-error")
 
     def test_a_new_file_cannot_be_made_exempt(self):
-        self.commit({"src/new.cc": FAULTY, UNLINTED: "include/highwater/old.h\nsrc/new.cc\n"})
-        self.assert_finding_in("src/new.cc", text="only files older than the check")
+        self.commit({"src/old.h": FAULTY, UNLINTED: "include/highwater/old.h\nsrc/old.h\n"})
+        self.assert_finding_in("src/old.h", text="only files older than the check")
+
+    def test_a_file_that_loses_its_exemption_is_checked(self):
+        self.commit({UNLINTED: ""})
+        self.assert_finding_in("include/highwater/old.h")
 
     def test_unchanged_files_are_checked_on_request_and_with_new_checks(self):
         self.assert_clean()
