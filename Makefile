@@ -67,9 +67,8 @@ asan: setup ## ASan and UBSan tree, run units and simulator
 	@build_support/build.sh asan all
 	@ctest --test-dir build/asan -L 'unit|sim' -j $(JOBS)
 
-tsan: setup ## TSan tree, run the units
-	@build_support/build.sh tsan all
-	@ctest --test-dir build/tsan -L unit -j $(JOBS)
+tsan: setup ## ThreadSanitizer on the unit tests and on the tour
+	@build_support/tsan.sh
 
 tidy: setup-lint ## layer rules, our linter, clang-format, clang-tidy; then code size by module
 	@build_support/build.sh dev all
