@@ -9,26 +9,10 @@
 
 namespace highwater::engine {
 
-// Ends with whoever has it, also when the connection closes while a coordinator is asked.
-class TxnWrites::Turn {
- public:
-  Turn(TxnWrites& writes, ProducerId producer) : writes_(&writes), producer_(producer) {}
-  ~Turn() { end(); }
-  Turn(const Turn&) = delete;
-  Turn& operator=(const Turn&) = delete;
-  void end() {
-    if (writes_ != nullptr) std::exchange(writes_, nullptr)->end_turn(producer_);
-  }
-
- private:
-  TxnWrites* writes_;
-  ProducerId producer_;
-};
-
-io::Future<io::Done> TxnWrites::wait_for_turn(ProducerId producer) {
+io::Future<TxnWrites::Turn> TxnWrites::wait_for_turn(ProducerId producer) {
   const auto [line, is_first] = lines_.try_emplace(producer);
-  if (is_first) return io::Future<io::Done>::ready({});
-  auto [promise, future] = deps_.reactor.make_future<io::Done>();
+  if (is_first) return io::Future<Turn>::ready(Turn(this, {producer}));
+  auto [promise, future] = deps_.reactor.make_future<Turn>();
   line->second.push_back(std::move(promise));
   return std::move(future);
 }
@@ -36,9 +20,9 @@ io::Future<io::Done> TxnWrites::wait_for_turn(ProducerId producer) {
 void TxnWrites::end_turn(ProducerId producer) {
   const auto line = lines_.find(producer);
   while (!line->second.empty()) {
-    io::Promise<io::Done> next = std::move(line->second.front());
+    io::Promise<Turn> next = std::move(line->second.front());
     line->second.pop_front();
-    if (next.wanted()) return next.complete({});
+    if (next.wanted()) return next.complete(Turn(this, {producer}));
   }
   lines_.erase(line);
 }
@@ -75,8 +59,7 @@ ErrorCode told_of_append(ErrorCode error) {
 
 io::Task<std::vector<AppendOutcome>> TxnWrites::append(TxnWriter who, std::vector<AppendPart> parts,
                                                        AppendOptions options) {
-  co_await wait_for_turn(who.producer.id);
-  Turn turn(*this, who.producer.id);
+  Turn turn = co_await wait_for_turn(who.producer.id);
   std::vector<TransactionQuery> queries;
   std::vector<std::size_t> asking;
   for (std::size_t i = 0; i < parts.size(); ++i) {
@@ -100,7 +83,7 @@ io::Task<std::vector<AppendOutcome>> TxnWrites::append(TxnWriter who, std::vecto
     numbers.push_back(i);
   }
   auto appending = deps_.partitions.append(std::move(allowed), options);
-  turn.end();  // the door keeps the order from here on
+  turn.reset();  // the door keeps the order from here on
   std::vector<AppendOutcome> appended = co_await std::move(appending);
   for (std::size_t i = 0; i < appended.size(); ++i) {
     outcomes[numbers[i]] = std::move(appended[i]);

@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -60,8 +61,14 @@ class TxnWrites {
   bool is_waiting(ProducerId producer) const { return lines_.contains(producer); }
 
  private:
-  class Turn;
-  io::Future<io::Done> wait_for_turn(ProducerId producer);
+  struct EndTurn {
+    ProducerId producer;
+    void operator()(TxnWrites* writes) const { writes->end_turn(producer); }
+  };
+  // The future owns it, because a closing connection may destroy a request that has got the turn but has not resumed.
+  using Turn = std::unique_ptr<TxnWrites, EndTurn>;
+
+  io::Future<Turn> wait_for_turn(ProducerId producer);
   void end_turn(ProducerId producer);
   io::Task<std::vector<Begun>> begin_all(TxnWriter who, std::vector<TransactionQuery> queries);
   io::Task<JoinAnswer> join(const TxnWriter& who, txn::Partitions partitions);
@@ -69,7 +76,7 @@ class TxnWrites {
   Deps deps_;
   Options options_;
   // Of producers that wait for a coordinator, or write: whoever comes after them.
-  std::map<ProducerId, std::deque<io::Promise<io::Done>>> lines_;
+  std::map<ProducerId, std::deque<io::Promise<Turn>>> lines_;
 };
 
 }  // namespace highwater::engine

@@ -1,8 +1,10 @@
-// What a producer is told whose transaction ends while it writes.
+// What a producer is told whose transaction or connection ends while it writes.
 #include "engine/coordination/txn_writes.h"
 
 #include <doctest/doctest.h>
 
+#include <array>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -70,6 +72,38 @@ TEST_CASE("a write whose transaction ends on its way is to be tried again") {
         CHECK(co_await append(node.router(), std::move(marker)) == ErrorCode::none);
         while (!told) co_await pause(node, Duration::from_ms(1));
         CHECK(*told == ErrorCode::not_enough_replicas);
+      },
+      2);
+}
+
+TEST_CASE("a producer can write again after its connection has closed with writes in line") {
+  Rig rig;
+  rig.run(
+      [](TestNode& node) -> io::Task<void> {
+        co_await node.start(8, 0);
+        // On another core, so that the first write keeps the turn while it asks.
+        std::int32_t index = 0;
+        while (&node.host_of(index) != &node.host(1)) ++index;
+        const TopicPartition partition = test_partition(index);
+        const metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
+        TxnPeers peers(node.reactor(), image, {});
+        TxnDoor door({node.cores(), 0, test_node_id, {}, image, peers});
+        TxnWrites writes({node.reactor(), node.router(), door, image}, {});
+
+        AppendPart first{partition, transactional_batch("first", 0)};
+        first.right.verification = Verification::waived;
+        CHECK(co_await append(node.router(), std::move(first)) == ErrorCode::none);
+
+        std::optional<ErrorCode> told;
+        std::array<std::optional<io::TaskGroup>, 3> requests;
+        for (auto& request : requests) request.emplace(node.reactor().ready()).spawn(write(writes, partition, told));
+        CHECK(writes.is_waiting(producer));
+        // The second request gets the turn, and ends before it runs again. The third is from a new connection.
+        requests[0].reset();
+        requests[1].reset();
+        co_await pause(node, Duration::from_seconds(1));
+        CHECK(told == ErrorCode::none);
+        CHECK(!writes.is_waiting(producer));
       },
       2);
 }
