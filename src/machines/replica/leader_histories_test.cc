@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <utility>
 
 #include "foundation/base/random.h"
 #include "machines/replica/leader.h"
