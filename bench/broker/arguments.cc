@@ -1,4 +1,4 @@
-#include "words.h"
+#include "arguments.h"
 
 #include <algorithm>
 

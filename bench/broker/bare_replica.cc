@@ -27,10 +27,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/crypto/crc32c.h"
+#include "arguments.h"
+#include "common/foundation/crypto/crc32c.h"
 #include "latencies.h"
 #include "wire.h"
-#include "words.h"
 
 namespace bench {
 namespace {

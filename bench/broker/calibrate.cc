@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace bench {
 namespace {

@@ -22,11 +22,11 @@
 #include <string>
 #include <vector>
 
+#include "arguments.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/crypto/crc32c.h"
 #include "connection.h"
-#include "foundation/base/bytes.h"
-#include "foundation/crypto/crc32c.h"
 #include "wire.h"
-#include "words.h"
 
 namespace bench {
 namespace {

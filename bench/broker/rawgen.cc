@@ -17,11 +17,11 @@
 #include <string>
 #include <vector>
 
+#include "arguments.h"
 #include "connection.h"
 #include "latencies.h"
 #include "steady.h"
 #include "wire.h"
-#include "words.h"
 
 namespace bench {
 namespace {

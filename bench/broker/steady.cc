@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "arguments.h"
 #include "connection.h"
 #include "latencies.h"
 #include "wire.h"
-#include "words.h"
 
 namespace bench {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <ctime>
 
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace bench {
 

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "latencies.h"
+#include "bench/broker/latencies.h"
 
 namespace {
 

@@ -40,15 +40,15 @@ def load(schemas: Path) -> list[Message]:
 def outputs(messages: list[Message]) -> dict[str, str]:
     files: dict[str, str] = {}
     for message in messages:
-        files[f"protocol/messages/{message.snake}.h"] = cpp_files.header(message)
-    files["protocol/messages/fwd.h"] = cpp_files.forward_header(messages)
+        files[f"common/protocol/messages/{message.snake}.h"] = cpp_files.header(message)
+    files["common/protocol/messages/fwd.h"] = cpp_files.forward_header(messages)
     for name, text in cpp_files.sources(messages).items():
-        files[f"protocol/messages/{name}"] = text
-    files["protocol/api/api_key.h"] = cpp_api.key_header(messages)
-    files["protocol/api/api_table.cc"] = cpp_api.table_source(messages)
+        files[f"common/protocol/messages/{name}"] = text
+    files["common/protocol/api/api_key.h"] = cpp_api.key_header(messages)
+    files["common/protocol/api/api_table.cc"] = cpp_api.table_source(messages)
     for index, group in enumerate(cpp_files.groups(messages)):
         files[f"golden/fill_{index:02}.cc"] = cpp_fill.source(index, group)
-    files["tools/stored/shapes.cc"] = cpp_shapes.source(messages)
+    files["cli/formats/shapes.cc"] = cpp_shapes.source(messages)
     files["golden/registry.cc"] = cpp_fill.registry(len(cpp_files.groups(messages)))
     return files
 

@@ -55,12 +55,12 @@ class Compiler(unittest.TestCase):
         self.write(GOOD)
         done = self.compile()
         self.assertEqual(done.returncode, 0, done.stderr)
-        header = (self.output / "protocol/messages/ping_request.h").read_text(encoding="utf-8")
+        header = (self.output / "common/protocol/messages/ping_request.h").read_text(encoding="utf-8")
         for line in ("std::optional<wire::Text> name = wire::Text();", "std::int32_t count = -1;",
                      "std::vector<Item> items;", "std::optional<Shared> other;", "bool flag = true;",
                      "static constexpr std::int16_t flexible_from = 2;"):
             self.assertIn(line, header)
-        names = (self.output / "protocol/messages/fwd.h").read_text(encoding="utf-8")
+        names = (self.output / "common/protocol/messages/fwd.h").read_text(encoding="utf-8")
         for line in ("struct PingRequest;", "namespace ping_request_parts {\nstruct Item;\nstruct Shared;\n}"):
             self.assertIn(line, names)
 
@@ -83,12 +83,12 @@ class Compiler(unittest.TestCase):
     def test_what_a_controller_takes_can_own_its_bytes(self):
         self.write(GOOD)
         self.compile()
-        header = self.output / "protocol/messages/ping_request.h"
+        header = self.output / "common/protocol/messages/ping_request.h"
         self.assertNotIn("void own", header.read_text(encoding="utf-8"))
         self.write(GOOD.replace("listeners broker", "listeners broker controller"))
         self.compile()
         self.assertIn("void own(PingRequest& value);", header.read_text(encoding="utf-8"))
-        source = (self.output / "protocol/messages/cold_messages_00.cc").read_text(encoding="utf-8")
+        source = (self.output / "common/protocol/messages/cold_messages_00.cc").read_text(encoding="utf-8")
         self.assertIn("if (value.name) value.name = value.name->owned();", source)
 
     def test_a_file_holds_the_message_of_its_name(self):

@@ -38,7 +38,7 @@ def key_header(messages: list[Message]) -> str:
 def table_source(messages: list[Message]) -> str:
     out = Lines()
     out.add(NOTICE)
-    out.add('#include "protocol/api/api_table.h"')
+    out.add('#include "common/protocol/api/api_table.h"')
     out.add("")
     out.add("namespace highwater::api {")
     out.add("namespace {")

@@ -36,10 +36,10 @@ def header(message: Message) -> str:
     for include in ("cstddef", "cstdint", "optional", "string_view", "vector"):
         out.add(f"#include <{include}>")
     out.add("")
-    out.add('#include "foundation/base/uuid.h"')
+    out.add('#include "common/foundation/base/uuid.h"')
     if any(field.often_one for struct in [message.body, *message.structs] for field in struct.fields):
-        out.add('#include "foundation/wire/few.h"')
-    out.add('#include "foundation/wire/values.h"')
+        out.add('#include "common/foundation/wire/few.h"')
+    out.add('#include "common/foundation/wire/values.h"')
     out.add("")
     out.add("namespace highwater::wire {")
     out.add("class Reader;")
@@ -129,10 +129,10 @@ def source(group: list[Message]) -> str:
     out = Lines()
     out.add("// Made by build_support/schema_compiler from schemas/. Change the schemas, not this file.")
     for message in group:
-        out.add(f'#include "protocol/messages/{message.snake}.h"')
+        out.add(f'#include "common/protocol/messages/{message.snake}.h"')
     out.add("")
     for include in ("measure", "reader", "writer"):
-        out.add(f'#include "foundation/wire/{include}.h"')
+        out.add(f'#include "common/foundation/wire/{include}.h"')
     out.add("")
     out.add("namespace highwater::messages {")
     out.add("")

@@ -14,9 +14,9 @@ def source(index: int, group: list[Message]) -> str:
     out = Lines()
     out.add(NOTICE)
     for message in group:
-        out.add(f'#include "protocol/messages/{message.snake}.h"')
-    out.add('#include "tests/golden/subject.h"')
-    out.add('#include "tests/golden/value_rule.h"')
+        out.add(f'#include "common/protocol/messages/{message.snake}.h"')
+    out.add('#include "tests/common/golden/subject.h"')
+    out.add('#include "tests/common/golden/value_rule.h"')
     out.add("")
     out.add("namespace highwater::golden {")
     out.add("")
@@ -38,7 +38,7 @@ def source(index: int, group: list[Message]) -> str:
 def registry(count: int) -> str:
     out = Lines()
     out.add(NOTICE)
-    out.add('#include "tests/golden/subject.h"')
+    out.add('#include "tests/common/golden/subject.h"')
     out.add("")
     out.add("namespace highwater::golden {")
     out.add("")

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/consumer/group_assignment.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::sim {
 

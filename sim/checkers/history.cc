@@ -7,7 +7,7 @@
 #include <cstring>
 #include <set>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::sim {
 

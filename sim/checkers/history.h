@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "client/producer/partition_queue.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 #include "world/scenario.h"
 
 namespace highwater::sim {

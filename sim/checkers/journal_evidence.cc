@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "engine/log/journal/journal_scan.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/journal/journal_scan.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::sim {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "io/sim/disk.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::sim {
 

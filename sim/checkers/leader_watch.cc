@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/quorum/quorum.h"
-#include "node/components.h"
-#include "node/node.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/quorum/quorum.h"
+#include "broker/node/components.h"
+#include "broker/node/node.h"
 
 namespace highwater::sim {
 

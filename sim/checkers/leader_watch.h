@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "checkers/history.h"
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 #include "world/node_host.h"
 
 namespace highwater::sim {

@@ -1,7 +1,7 @@
 // The checker `resumes`: one sick node stops no partition for long.
 #pragma once
 
-#include "io/sim/world.h"
+#include "common/io/sim/world.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/cluster/errors.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::sim {
 

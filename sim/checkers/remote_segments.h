@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::sim {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "checkers/history.h"
-#include "io/sim/disk.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::sim {
 

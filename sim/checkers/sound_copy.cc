@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::sim {
 

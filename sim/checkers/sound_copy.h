@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::sim {
 

@@ -4,7 +4,7 @@
 
 #include <initializer_list>
 
-#include "protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "checkers/replicas.h"
-#include "io/sim/disk.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::sim {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::sim {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 #include "world/node_host.h"
 
 namespace highwater::sim {

@@ -7,10 +7,10 @@
 
 #include "checkers/leader_watch.h"
 #include "checkers/progress.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/process.h"
 #include "faults/replay_cut.h"
 #include "faults/store_faults.h"
-#include "io/sim/fabric.h"
-#include "io/sim/process.h"
 
 namespace highwater::sim {
 

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "common/io/sim/machine.h"
 #include "faults/bit_rot.h"
 #include "faults/replica_damage.h"
-#include "io/sim/machine.h"
 #include "workloads/workload.h"
 #include "world/mortal_client.h"
 #include "world/node_host.h"

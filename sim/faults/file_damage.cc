@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 
-#include "engine/log/journal/journal_format.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::sim {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "io/sim/disk.h"
+#include "common/foundation/base/random.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::sim {
 

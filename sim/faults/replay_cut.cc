@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/journal/journal_format.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/log/storage/file_names.h"
 #include "faults/file_damage.h"
 
 namespace highwater::sim {

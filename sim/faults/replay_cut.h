@@ -1,8 +1,8 @@
 // The fault `power_in_replay`.
 #pragma once
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
 #include "world/node_host.h"
 
 namespace highwater::sim {

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/node/components.h"
+#include "broker/node/node.h"
 #include "checkers/replicas.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "node/components.h"
-#include "node/node.h"
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::sim {
 

@@ -8,9 +8,9 @@
 #include <memory>
 #include <utility>
 
-#include "io/reactor.h"
-#include "io/sim/fabric.h"
-#include "io/task.h"
+#include "common/io/reactor.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/task.h"
 
 namespace highwater::sim {
 

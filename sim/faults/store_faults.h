@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "checkers/replicas.h"
-#include "foundation/base/random.h"
-#include "io/sim/object_store.h"
-#include "io/sim/world.h"
+#include "common/foundation/base/random.h"
+#include "common/io/sim/object_store.h"
+#include "common/io/sim/world.h"
 #include "workloads/workload.h"
 #include "world/scenario.h"
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::sim {
 

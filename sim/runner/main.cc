@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 #include "runner/many.h"
 #include "runner/shrink.h"
 #include "world/run.h"

@@ -14,7 +14,7 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 #include "runner/ledger.h"
 
 namespace highwater::sim {

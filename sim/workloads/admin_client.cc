@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "io/sim/machine.h"
+#include "common/io/sim/machine.h"
 #include "workloads/tiering.h"
 
 namespace highwater::sim {

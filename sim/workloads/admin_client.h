@@ -8,8 +8,8 @@
 
 #include "checkers/rising.h"
 #include "client/cluster/cluster.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 #include "workloads/admin_calls.h"
 #include "workloads/workload.h"
 

@@ -5,14 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "link/call.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
+#include "common/link/call.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
+#include "common/protocol/messages/describe_quorum_request.h"
+#include "common/protocol/messages/describe_quorum_response.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
 #include "workloads/admin_client.h"
 #include "world/node_host.h"
 

@@ -7,7 +7,7 @@
 #include "client/admin/configs.h"
 #include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 #include "workloads/admin_client.h"
 #include "workloads/reading.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/record_reader.h"
 #include "workloads/reading.h"
 #include "workloads/workload.h"
 

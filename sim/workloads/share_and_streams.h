@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/topic_settings.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

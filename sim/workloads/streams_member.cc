@@ -6,8 +6,8 @@
 
 #include "client/admin/streams_groups.h"
 #include "client/cluster/coordinator.h"
-#include "protocol/messages/streams_group_heartbeat_request.h"
-#include "protocol/messages/streams_group_heartbeat_response.h"
+#include "common/protocol/messages/streams_group_heartbeat_request.h"
+#include "common/protocol/messages/streams_group_heartbeat_response.h"
 #include "workloads/admin_client.h"
 #include "workloads/share_and_streams.h"
 

@@ -13,8 +13,8 @@
 #include "checkers/remote_segments.h"
 #include "client/admin/replicas.h"
 #include "client/consumer/fetcher.h"
+#include "common/io/sim/object_store.h"
 #include "faults/store_faults.h"
-#include "io/sim/object_store.h"
 #include "workloads/admin_client.h"
 #include "workloads/reading.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "client/admin/topics.h"
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/topic_settings.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

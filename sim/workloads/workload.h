@@ -17,9 +17,9 @@
 #include "checkers/share_history.h"
 #include "client/cluster/cluster.h"
 #include "client/consumer/group_coordinator.h"
-#include "foundation/compress/context_shelf.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
+#include "common/foundation/compress/context_shelf.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 class Bucket;

@@ -1,6 +1,6 @@
 #include "world/mortal_client.h"
 
-#include "io/sim/world.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::sim {
 

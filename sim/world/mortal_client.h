@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
 #include "workloads/workload.h"
 
 namespace highwater::sim {

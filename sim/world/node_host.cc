@@ -6,10 +6,10 @@
 #include <memory>
 #include <optional>
 
-#include "engine/quorum/metadata_log/format.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "node/node.h"
+#include "broker/engine/quorum/metadata_log/format.h"
+#include "broker/node/node.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::sim {
 

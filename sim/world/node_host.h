@@ -5,11 +5,11 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/log.h"
-#include "foundation/base/random.h"
-#include "io/object_store.h"
-#include "io/sim/machine.h"
-#include "machines/configs/broker_settings.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/random.h"
+#include "common/io/object_store.h"
+#include "common/io/sim/machine.h"
+#include "common/machines/configs/broker_settings.h"
 #include "world/scenario.h"
 
 namespace highwater::node {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 #include "world/scenario.h"
 
 namespace highwater::sim {

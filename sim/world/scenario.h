@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::sim {
 

@@ -5,14 +5,14 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "services/cli/confirmation.h"
-#include "services/cli/output_format.h"
-#include "services/declared/cluster/plan.h"
-#include "services/declared/file/state_reader.h"
-#include "services/declared/file/state_writer.h"
+#include "apply/cluster/plan.h"
+#include "apply/file/state_reader.h"
+#include "apply/file/state_writer.h"
+#include "cli/service_client/confirmation.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
 
 namespace highwater::services {
 namespace {

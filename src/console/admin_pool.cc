@@ -1,9 +1,9 @@
-#include "services/console/admin_pool.h"
+#include "console/admin_pool.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::console {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/console/api.h"
+#include "console/api.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/console/read_only.h"
-#include "services/console/token_renewal.h"
+#include "console/read_only.h"
+#include "console/token_renewal.h"
 
 namespace highwater::console {
 namespace {

@@ -8,13 +8,13 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
-#include "services/console/admin_pool.h"
-#include "services/console/input.h"
-#include "services/console/mount.h"
-#include "services/console/sessions.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
+#include "console/admin_pool.h"
+#include "console/input.h"
+#include "console/mount.h"
+#include "console/sessions.h"
 
 namespace highwater::console {
 

@@ -1,11 +1,11 @@
-#include "services/console/assets.h"
+#include "console/assets.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <string>
 
-#include "http/server/options.h"
+#include "common/http/server/options.h"
 
 namespace highwater::console {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/console/balancing.h"
+#include "console/balancing.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <cmath>
 #include <functional>
 
-#include "io/linux/clock.h"
-#include "services/console/token_renewal.h"
+#include "common/io/linux/clock.h"
+#include "console/token_renewal.h"
 
 namespace highwater::console {
 namespace {

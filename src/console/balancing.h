@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "services/console/api.h"
+#include "console/api.h"
 
 namespace highwater::console {
 

@@ -1,4 +1,4 @@
-#include "services/console/browse.h"
+#include "console/browse.h"
 
 #include <fmt/core.h>
 

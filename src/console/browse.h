@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
-#include "services/console/api.h"
-#include "services/console/records/record_filter.h"
-#include "services/console/records/record_text.h"
-#include "services/console/registries.h"
-#include "services/console/topic_reader.h"
+#include "console/api.h"
+#include "console/records/record_filter.h"
+#include "console/records/record_text.h"
+#include "console/registries.h"
+#include "console/topic_reader.h"
 
 namespace highwater::console {
 

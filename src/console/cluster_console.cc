@@ -1,9 +1,9 @@
-#include "services/console/cluster_console.h"
+#include "console/cluster_console.h"
 
 #include <functional>
 #include <utility>
 
-#include "services/console/record_routes.h"
+#include "console/record_routes.h"
 
 namespace highwater::console {
 

@@ -3,11 +3,11 @@
 
 #include <vector>
 
-#include "services/console/api.h"
-#include "services/console/balancing.h"
-#include "services/console/registries.h"
-#include "services/console/traffic.h"
-#include "services/console/upstream.h"
+#include "console/api.h"
+#include "console/balancing.h"
+#include "console/registries.h"
+#include "console/traffic.h"
+#include "console/upstream.h"
 
 namespace highwater::console {
 

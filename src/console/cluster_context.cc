@@ -1,17 +1,17 @@
-#include "services/console/cluster_context.h"
+#include "console/cluster_context.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/server/usage.h"
-#include "services/console/oidc_settings.h"
-#include "services/console/read_only.h"
-#include "services/frame/client_settings.h"
-#include "services/frame/cluster_probe.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/server/usage.h"
+#include "console/oidc_settings.h"
+#include "console/read_only.h"
+#include "service/host/client_settings.h"
+#include "service/host/cluster_probe.h"
 
 namespace highwater::console {
 namespace {

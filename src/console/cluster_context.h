@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "services/console/mount.h"
-#include "services/frame/login.h"
-#include "services/frame/service.h"
+#include "console/mount.h"
+#include "service/host/login.h"
+#include "service/host/service.h"
 
 namespace highwater::console {
 

@@ -2,9 +2,9 @@
 #include <fmt/core.h>
 #include <highwater/maintenance.h>
 
-#include "foundation/base/whole_number.h"
-#include "protocol/api/service_topics.h"
-#include "services/console/api.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/service_topics.h"
+#include "console/api.h"
 
 namespace highwater::console {
 namespace {

@@ -4,7 +4,7 @@
 #include <random>
 #include <set>
 
-#include "services/console/placement.h"
+#include "console/placement.h"
 
 namespace highwater::console {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "services/console/api.h"
+#include "console/api.h"
 
 namespace highwater::console {
 namespace {

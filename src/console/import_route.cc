@@ -6,12 +6,12 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
-#include "io/linux/clock.h"
-#include "services/console/record_routes.h"
-#include "services/console/record_search.h"
-#include "services/console/record_writer.h"
-#include "services/console/records/record_import.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
+#include "console/record_routes.h"
+#include "console/record_search.h"
+#include "console/record_writer.h"
+#include "console/records/record_import.h"
 
 namespace highwater::console {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/console/input.h"
+#include "console/input.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "http/server/json_body.h"
-#include "http/server/options.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/server/json_body.h"
+#include "common/http/server/options.h"
 
 namespace highwater::console {
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "http/server/request.h"
+#include "common/foundation/json/json.h"
+#include "common/http/server/request.h"
 
 namespace highwater::console {
 

@@ -1,16 +1,16 @@
-#include "services/console/oidc_login.h"
+#include "console/oidc_login.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/secrets.h"
-#include "http/url.h"
-#include "io/linux/clock.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/url.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::console {
 namespace {

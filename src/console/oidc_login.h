@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/console/oidc/pending_login.h"
-#include "services/console/oidc_provider.h"
+#include "console/oidc/pending_login.h"
+#include "console/oidc_provider.h"
 
 namespace highwater::console {
 

@@ -1,14 +1,14 @@
-#include "services/console/oidc_provider.h"
+#include "console/oidc_provider.h"
 
 #include <fmt/core.h>
 
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "io/linux/clock.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::console {
 namespace {

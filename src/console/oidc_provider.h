@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/sasl/jwt.h"
-#include "services/console/oidc/messages.h"
-#include "services/console/oidc_settings.h"
+#include "common/machines/sasl/jwt.h"
+#include "console/oidc/messages.h"
+#include "console/oidc_settings.h"
 
 namespace highwater::console {
 

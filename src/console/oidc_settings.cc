@@ -1,11 +1,11 @@
-#include "services/console/oidc_settings.h"
+#include "console/oidc_settings.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "http/url.h"
-#include "services/console/oidc/messages.h"
+#include "common/http/url.h"
+#include "console/oidc/messages.h"
 
 namespace highwater::console {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "services/console/mount.h"
-#include "services/frame/service.h"
+#include "console/mount.h"
+#include "service/host/service.h"
 
 namespace highwater::console {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/api/service_topics.h"
-#include "services/console/api.h"
-#include "services/console/placement.h"
+#include "common/protocol/api/service_topics.h"
+#include "console/api.h"
+#include "console/placement.h"
 
 namespace highwater::console {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/console/placement.h"
+#include "console/placement.h"
 
 #include <algorithm>
 #include <utility>

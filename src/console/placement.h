@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::console {
 

@@ -2,9 +2,9 @@
 #include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
-#include "services/console/record_routes.h"
-#include "services/console/record_writer.h"
-#include "services/console/records/record_text.h"
+#include "console/record_routes.h"
+#include "console/record_writer.h"
+#include "console/records/record_text.h"
 
 namespace highwater::console {
 namespace {

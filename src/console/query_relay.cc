@@ -1,13 +1,13 @@
-#include "services/console/query_relay.h"
+#include "console/query_relay.h"
 
 #include <fmt/core.h>
 
 #include <functional>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
-#include "services/console/token_renewal.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
+#include "console/token_renewal.h"
 
 namespace highwater::console {
 namespace {

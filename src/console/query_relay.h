@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/console/sessions.h"
+#include "console/sessions.h"
 
 namespace highwater::console {
 

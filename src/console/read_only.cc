@@ -1,12 +1,12 @@
-#include "services/console/read_only.h"
+#include "console/read_only.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <string>
 
-#include "http/message.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/http/message.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::console {
 namespace {

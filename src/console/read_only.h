@@ -3,9 +3,9 @@
 
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "foundation/json/json.h"
-#include "services/frame/settings.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/json/json.h"
+#include "service/host/settings.h"
 
 namespace highwater::console {
 

@@ -1,4 +1,4 @@
-#include "services/console/read_only.h"
+#include "console/read_only.h"
 
 #include <doctest/doctest.h>
 

@@ -2,10 +2,10 @@
 // cursor for the next, so that the caller sees the progress and knows the exact count wherever it stops.
 #include <fmt/core.h>
 
-#include "io/linux/clock.h"
-#include "services/console/browse.h"
-#include "services/console/record_routes.h"
-#include "services/console/record_writer.h"
+#include "common/io/linux/clock.h"
+#include "console/browse.h"
+#include "console/record_routes.h"
+#include "console/record_writer.h"
 
 namespace highwater::console {
 namespace {

@@ -1,15 +1,15 @@
-#include "services/console/record_routes.h"
+#include "console/record_routes.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <deque>
 
-#include "io/linux/clock.h"
-#include "services/console/browse.h"
-#include "services/console/record_search.h"
-#include "services/console/records/record_export.h"
-#include "services/console/token_renewal.h"
+#include "common/io/linux/clock.h"
+#include "console/browse.h"
+#include "console/record_search.h"
+#include "console/records/record_export.h"
+#include "console/token_renewal.h"
 
 namespace highwater::console {
 namespace {

@@ -1,8 +1,8 @@
 // The routes of the record browser.
 #pragma once
 
-#include "services/console/api.h"
-#include "services/console/registries.h"
+#include "console/api.h"
+#include "console/registries.h"
 
 namespace highwater::console {
 

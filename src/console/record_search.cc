@@ -1,4 +1,4 @@
-#include "services/console/record_search.h"
+#include "console/record_search.h"
 
 #include <algorithm>
 #include <deque>

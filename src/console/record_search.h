@@ -4,8 +4,8 @@
 
 #include <functional>
 
-#include "foundation/json/json.h"
-#include "services/console/browse.h"
+#include "common/foundation/json/json.h"
+#include "console/browse.h"
 
 namespace highwater::console {
 

@@ -1,11 +1,11 @@
-#include "services/console/record_writer.h"
+#include "console/record_writer.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "protocol/api/service_topics.h"
-#include "services/console/topic_reader.h"
+#include "common/protocol/api/service_topics.h"
+#include "console/topic_reader.h"
 
 namespace highwater::console {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/console/registries.h"
+#include "console/registries.h"
 
 #include "serde/registry/http_registry.h"
 

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <string>
 
-#include "services/console/sessions.h"
+#include "console/sessions.h"
 
 namespace highwater::console {
 

@@ -6,9 +6,9 @@
 
 #include "client/library/admin_body.h"
 #include "client/rights/questions.h"
-#include "foundation/crypto/scram.h"
-#include "protocol/api/acl_names.h"
-#include "services/console/api.h"
+#include "common/foundation/crypto/scram.h"
+#include "common/protocol/api/acl_names.h"
+#include "console/api.h"
 
 namespace highwater::console {
 namespace {

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "services/console/assets.h"
-#include "services/console/cluster_console.h"
-#include "services/console/cluster_context.h"
-#include "services/console/oidc_settings.h"
+#include "console/assets.h"
+#include "console/cluster_console.h"
+#include "console/cluster_context.h"
+#include "console/oidc_settings.h"
 
 namespace highwater::console {
 namespace {

@@ -1,19 +1,19 @@
-#include "services/console/sessions.h"
+#include "console/sessions.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "auth/client/renewable_login.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "http/url.h"
-#include "io/linux/clock.h"
-#include "services/console/input.h"
-#include "services/console/oidc_login.h"
-#include "services/frame/credentials.h"
-#include "services/frame/password_guard.h"
+#include "common/auth/client/renewable_login.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/url.h"
+#include "common/io/linux/clock.h"
+#include "console/input.h"
+#include "console/oidc_login.h"
+#include "service/host/credentials.h"
+#include "service/host/password_guard.h"
 
 namespace highwater::console {
 namespace {

@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
-#include "services/console/mount.h"
-#include "services/frame/service.h"
+#include "console/mount.h"
+#include "service/host/service.h"
 
 namespace highwater::auth {
 class RenewableLogin;

@@ -1,4 +1,4 @@
-#include "services/console/token_renewal.h"
+#include "console/token_renewal.h"
 
 #include <utility>
 

@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "services/console/sessions.h"
+#include "console/sessions.h"
 
 namespace highwater::console {
 

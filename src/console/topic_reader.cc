@@ -1,11 +1,11 @@
-#include "services/console/topic_reader.h"
+#include "console/topic_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "io/linux/clock.h"
-#include "protocol/api/error_code.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::console {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "protocol/api/service_topics.h"
-#include "services/console/api.h"
+#include "common/protocol/api/service_topics.h"
+#include "console/api.h"
 
 namespace highwater::console {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/console/traffic.h"
+#include "console/traffic.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "io/linux/clock.h"
-#include "services/console/upstream.h"
+#include "common/io/linux/clock.h"
+#include "console/upstream.h"
 
 namespace highwater::console {
 namespace {

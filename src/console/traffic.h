@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/console/api.h"
-#include "services/console/traffic_figures.h"
+#include "console/api.h"
+#include "console/traffic_figures.h"
 
 namespace highwater::console {
 

@@ -1,4 +1,4 @@
-#include "services/console/traffic_figures.h"
+#include "console/traffic_figures.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>

@@ -1,16 +1,16 @@
-#include "services/console/upstream.h"
+#include "console/upstream.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "http/server/json_body.h"
-#include "http/url.h"
-#include "services/console/api.h"
-#include "services/console/oidc_settings.h"
-#include "services/console/query_relay.h"
-#include "services/console/read_only.h"
-#include "services/console/token_renewal.h"
+#include "common/http/server/json_body.h"
+#include "common/http/url.h"
+#include "console/api.h"
+#include "console/oidc_settings.h"
+#include "console/query_relay.h"
+#include "console/read_only.h"
+#include "console/token_renewal.h"
 
 namespace highwater::console {
 namespace {

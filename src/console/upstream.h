@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "services/console/sessions.h"
+#include "console/sessions.h"
 
 namespace highwater::console {
 

@@ -1,10 +1,10 @@
-#include "services/rest/api_error.h"
+#include "rest/api_error.h"
 
 #include <fmt/core.h>
 
 #include <array>
 
-#include "protocol/api/retriable_errors.h"
+#include "common/protocol/api/retriable_errors.h"
 
 namespace highwater::rest {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
-#include "http/server/reservation.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
+#include "common/http/server/reservation.h"
 
 namespace highwater::rest {
 

@@ -1,4 +1,4 @@
-#include "services/rest/client_pool.h"
+#include "rest/client_pool.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "io/linux/clock.h"
-#include "io/linux/resource_limits.h"
-#include "protocol/api/internal_topics.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/protocol/api/internal_topics.h"
 #include "serde/registry/http_registry.h"
-#include "services/registry_access/registry_access.h"
+#include "service/registry_access/registry_access.h"
 
 namespace highwater::rest {
 namespace {

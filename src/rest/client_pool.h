@@ -5,8 +5,8 @@
 #include <mutex>
 #include <string>
 
-#include "services/frame/service.h"
-#include "services/rest/user_client.h"
+#include "rest/user_client.h"
+#include "service/host/service.h"
 
 namespace highwater::rest {
 

@@ -1,15 +1,15 @@
-#include "services/rest/consumer_instance.h"
+#include "rest/consumer_instance.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "http/server/json_body.h"
-#include "http/server/usage.h"
-#include "io/linux/clock.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/server/json_body.h"
+#include "common/http/server/usage.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::rest {
 namespace {

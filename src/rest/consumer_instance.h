@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "services/rest/routes.h"
+#include "rest/routes.h"
 
 namespace highwater::rest {
 

@@ -1,4 +1,4 @@
-#include "services/rest/consumer_instances.h"
+#include "rest/consumer_instances.h"
 
 #include <fmt/core.h>
 
@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "auth/client/renewable_login.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "io/linux/clock.h"
-#include "services/frame/cluster_user.h"
-#include "services/frame/credentials.h"
+#include "common/auth/client/renewable_login.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
+#include "service/host/cluster_user.h"
+#include "service/host/credentials.h"
 
 namespace highwater::rest {
 namespace {

@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "services/rest/consumer_instance.h"
+#include "rest/consumer_instance.h"
 
 namespace highwater::auth {
 class RenewableLogin;

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/server/json_body.h"
-#include "io/linux/clock.h"
-#include "services/rest/routes.h"
-#include "services/rest/splitter/json_splitter.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/server/json_body.h"
+#include "common/io/linux/clock.h"
+#include "rest/routes.h"
+#include "rest/splitter/json_splitter.h"
 
 namespace highwater::rest {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/rest/metadata.h"
+#include "rest/metadata.h"
 
 #include <fmt/core.h>
 

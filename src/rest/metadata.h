@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/ids.h"
-#include "services/rest/routes.h"
+#include "common/foundation/base/ids.h"
+#include "rest/routes.h"
 
 namespace highwater::rest {
 

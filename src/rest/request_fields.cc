@@ -1,4 +1,4 @@
-#include "services/rest/request_fields.h"
+#include "rest/request_fields.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "foundation/base/whole_number.h"
-#include "http/server/json_body.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/server/json_body.h"
 
 namespace highwater::rest {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "http/server/request.h"
-#include "services/rest/api_error.h"
+#include "common/http/server/request.h"
+#include "rest/api_error.h"
 
 namespace highwater::rest {
 

@@ -1,13 +1,13 @@
-#include "services/rest/routes.h"
+#include "rest/routes.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::rest {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/rest/client_pool.h"
-#include "services/rest/request_fields.h"
+#include "rest/client_pool.h"
+#include "rest/request_fields.h"
 
 namespace highwater::rest {
 

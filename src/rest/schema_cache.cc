@@ -1,8 +1,8 @@
-#include "services/rest/schema_cache.h"
+#include "rest/schema_cache.h"
 
 #include <fmt/core.h>
 
-#include "io/linux/clock.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::rest {
 namespace {

@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/time.h"
-#include "services/rest/api_error.h"
+#include "common/foundation/base/time.h"
+#include "rest/api_error.h"
 
 namespace highwater::rest {
 

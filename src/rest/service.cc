@@ -1,6 +1,6 @@
 // The REST proxy as a service.
-#include "http/url.h"
-#include "services/rest/consumer_instances.h"
+#include "common/http/url.h"
+#include "rest/consumer_instances.h"
 
 namespace highwater::rest {
 namespace {

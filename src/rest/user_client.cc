@@ -1,9 +1,9 @@
-#include "services/rest/user_client.h"
+#include "rest/user_client.h"
 
 #include <span>
 #include <utility>
 
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::rest {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "services/rest/schema_cache.h"
+#include "rest/schema_cache.h"
 
 namespace highwater::rest {
 

@@ -5,10 +5,10 @@
 #include <array>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/url.h"
-#include "services/rest/consumer_instances.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/url.h"
+#include "rest/consumer_instances.h"
 
 namespace highwater::rest {
 namespace {

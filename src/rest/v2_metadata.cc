@@ -1,7 +1,7 @@
 // API v2: brokers, topics and partitions.
 #include <algorithm>
 
-#include "services/rest/metadata.h"
+#include "rest/metadata.h"
 
 namespace highwater::rest {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "services/rest/routes.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "rest/routes.h"
 
 namespace highwater::rest {
 namespace {

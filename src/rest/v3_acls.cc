@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "protocol/api/acl.h"
-#include "protocol/api/acl_names.h"
-#include "services/frame/cluster_user.h"
-#include "services/rest/v3_resources.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "common/protocol/api/acl.h"
+#include "common/protocol/api/acl_names.h"
+#include "rest/v3_resources.h"
+#include "service/host/cluster_user.h"
 
 namespace highwater::rest {
 namespace {

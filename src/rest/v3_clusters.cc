@@ -1,7 +1,7 @@
 // API v3: the cluster and its brokers.
 #include <fmt/core.h>
 
-#include "services/rest/v3_resources.h"
+#include "rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <array>
 
-#include "http/url.h"
-#include "services/rest/v3_resources.h"
+#include "common/http/url.h"
+#include "rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {

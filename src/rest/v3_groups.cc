@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cctype>
 
-#include "http/url.h"
-#include "services/rest/v3_resources.h"
+#include "common/http/url.h"
+#include "rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "services/rest/v3_resources.h"
+#include "common/foundation/base/whole_number.h"
+#include "rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {

@@ -7,11 +7,11 @@
 #include <future>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/rest/routes.h"
-#include "services/rest/splitter/json_splitter.h"
-#include "services/rest/v3_record.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "rest/routes.h"
+#include "rest/splitter/json_splitter.h"
+#include "rest/v3_record.h"
 
 namespace highwater::rest {
 namespace {

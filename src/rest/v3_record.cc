@@ -1,10 +1,10 @@
-#include "services/rest/v3_record.h"
+#include "rest/v3_record.h"
 
 #include <absl/time/time.h>
 #include <fmt/core.h>
 
-#include "io/linux/clock.h"
-#include "services/rest/routes.h"
+#include "common/io/linux/clock.h"
+#include "rest/routes.h"
 
 namespace highwater::rest {
 namespace {

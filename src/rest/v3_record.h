@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/rest/user_client.h"
+#include "rest/user_client.h"
 
 namespace highwater::rest {
 

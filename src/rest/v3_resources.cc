@@ -1,8 +1,8 @@
-#include "services/rest/v3_resources.h"
+#include "rest/v3_resources.h"
 
 #include <fmt/core.h>
 
-#include "http/url.h"
+#include "common/http/url.h"
 
 namespace highwater::rest {
 namespace {

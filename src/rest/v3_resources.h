@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/rest/metadata.h"
+#include "rest/metadata.h"
 
 namespace highwater::rest {
 

@@ -1,8 +1,8 @@
 // API v3: topics.
 #include <algorithm>
 
-#include "protocol/api/internal_topics.h"
-#include "services/rest/v3_resources.h"
+#include "common/protocol/api/internal_topics.h"
+#include "rest/v3_resources.h"
 
 namespace highwater::rest {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
+#include "tests/common/golden/golden_lines.h"
+#include "tests/common/golden/subject.h"
 #include "tests/fuzz/peak_memory.h"
-#include "tests/golden/golden_lines.h"
-#include "tests/golden/subject.h"
 
 namespace highwater::fuzz {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 #if __has_feature(address_sanitizer)
 #include <sanitizer/allocator_interface.h>

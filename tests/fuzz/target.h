@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::fuzz {
 

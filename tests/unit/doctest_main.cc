@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace {
 

@@ -5,11 +5,11 @@
 #include <iomanip>
 #include <sstream>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "protocol/api/error_code.h"
-#include "services/declared/cluster/plan.h"
-#include "services/declared/file/acl_words.h"
+#include "apply/cluster/plan.h"
+#include "apply/file/acl_words.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::declared {
 namespace {

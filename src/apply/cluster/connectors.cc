@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "http/url.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/secrets.h"
-#include "services/declared/cluster/plan.h"
+#include "apply/cluster/plan.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "common/http/url.h"
+#include "connect/api/config.h"
+#include "connect/api/secrets.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,8 +1,8 @@
 // Runs a plan. Each request waits for a commit of the metadata log, so neighbouring topics or ACLs share one.
 #include <fmt/core.h>
 
+#include "apply/cluster/plan.h"
 #include "client/library/admin_batches.h"
-#include "services/declared/cluster/plan.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/declared/cluster/plan.h"
+#include "apply/cluster/plan.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::declared {
 

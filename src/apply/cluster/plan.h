@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "services/declared/cluster/targets.h"
-#include "services/declared/file/findings.h"
-#include "services/declared/file/secrets.h"
-#include "services/declared/file/state.h"
+#include "apply/cluster/targets.h"
+#include "apply/file/findings.h"
+#include "apply/file/secrets.h"
+#include "apply/file/state.h"
 
 namespace highwater::declared {
 

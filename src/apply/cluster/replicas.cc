@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "foundation/base/try.h"
-#include "services/declared/cluster/plan.h"
+#include "apply/cluster/plan.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::declared {
 namespace {

@@ -5,10 +5,10 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/declared/cluster/plan.h"
-#include "services/registry/compatibility/compatibility.h"
+#include "apply/cluster/plan.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "registry/compatibility/compatibility.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/declared/cluster/targets.h"
+#include "apply/cluster/targets.h"
 
 #include <fmt/core.h>
 
 #include <cstdlib>
 
+#include "cli/framework/properties_file.h"
 #include "client/library/admin_body.h"
-#include "foundation/base/try.h"
-#include "tools/frame/properties_file.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::declared {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <type_traits>
 
-#include "services/cli/endpoint.h"
+#include "cli/service_client/endpoint.h"
 
 namespace highwater::declared {
 

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <cctype>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/mirror.h"
-#include "protocol/api/service_topics.h"
-#include "services/declared/cluster/plan.h"
+#include "apply/cluster/plan.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/api/service_topics.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/declared/file/acl_words.h"
+#include "apply/file/acl_words.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>
 
-#include "protocol/api/acl_names.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::declared {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "services/declared/file/yaml.h"
+#include "apply/file/yaml.h"
 
 namespace highwater::declared {
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "services/declared/file/acl_words.h"
-#include "services/declared/file/state_reader.h"
+#include "apply/file/acl_words.h"
+#include "apply/file/state_reader.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/declared/file/secrets.h"
+#include "apply/file/secrets.h"
 
 #include <fmt/core.h>
 
@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "services/declared/file/yaml.h"
+#include "apply/file/yaml.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::declared {
 namespace {

@@ -11,7 +11,7 @@
 #include <tuple>
 #include <vector>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::declared {
 

@@ -2,10 +2,10 @@
 
 #include <random>
 
-#include "services/declared/file/acl_words.h"
-#include "services/declared/file/secrets.h"
-#include "services/declared/file/state_reader.h"
-#include "services/declared/file/state_writer.h"
+#include "apply/file/acl_words.h"
+#include "apply/file/secrets.h"
+#include "apply/file/state_reader.h"
+#include "apply/file/state_writer.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/declared/file/state_reader.h"
+#include "apply/file/state_reader.h"
 
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/declared/file/state_writer.h"
+#include "apply/file/state_writer.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>
 
-#include "foundation/base/utf8.h"
-#include "services/declared/file/acl_words.h"
+#include "apply/file/acl_words.h"
+#include "common/foundation/base/utf8.h"
 
 // yaml-cpp's emitter is not used: its literal blocks change the ends of texts, and it leaves `no` and `1e3` without
 // quotes, which other YAML tools then read as another type.

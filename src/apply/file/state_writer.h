@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/declared/file/state.h"
+#include "apply/file/state.h"
 
 namespace highwater::declared {
 

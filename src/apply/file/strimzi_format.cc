@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/crypto/base64.h"
-#include "services/declared/file/acl_words.h"
-#include "services/declared/file/secrets.h"
-#include "services/declared/file/state_reader.h"
+#include "apply/file/acl_words.h"
+#include "apply/file/secrets.h"
+#include "apply/file/state_reader.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::declared {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/declared/file/yaml.h"
+#include "apply/file/yaml.h"
 
 #include <fmt/format.h>
 #include <yaml-cpp/eventhandler.h>
@@ -13,11 +13,11 @@
 #include <set>
 #include <sstream>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::declared {
 namespace {

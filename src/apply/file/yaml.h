@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/declared/file/findings.h"
-#include "services/declared/file/state.h"
+#include "apply/file/findings.h"
+#include "apply/file/state.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::declared {
 

@@ -5,10 +5,10 @@
 #include <memory>
 #include <string>
 
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/metadata/image.h"
-#include "machines/sasl/mechanism.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::auth {
 

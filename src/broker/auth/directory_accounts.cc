@@ -1,11 +1,11 @@
-#include "auth/server/directory_accounts.h"
+#include "broker/auth/directory_accounts.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -12,10 +12,10 @@
 #include <mutex>
 #include <string>
 
-#include "auth/server/ldap_directory.h"
-#include "auth/server/ldap_lookup.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "machines/access/groups.h"
+#include "broker/auth/ldap_directory.h"
+#include "broker/auth/ldap_lookup.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/machines/access/groups.h"
 
 namespace highwater::auth {
 

@@ -1,15 +1,15 @@
-#include "auth/server/group_sources.h"
+#include "broker/auth/group_sources.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "auth/server/directory_accounts.h"
-#include "auth/server/sasl_listener.h"
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "machines/sasl/text.h"
+#include "broker/auth/directory_accounts.h"
+#include "broker/auth/sasl_listener.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -11,15 +11,15 @@
 #include <string_view>
 #include <vector>
 
-#include "auth/server/related.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/properties.h"
-#include "io/reactor.h"
-#include "machines/access/groups.h"
-#include "machines/metadata/image.h"
-#include "machines/sasl/mechanism.h"
-#include "protocol/api/access.h"
+#include "broker/auth/related.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/properties.h"
+#include "common/io/reactor.h"
+#include "common/machines/access/groups.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/sasl/mechanism.h"
+#include "common/protocol/api/access.h"
 
 namespace highwater::auth {
 

@@ -1,9 +1,9 @@
 // The server side of GSSAPI (RFC 4752). The keytab is read for every login, so new keys need no restart.
-#include "auth/server/authenticator.h"
-#include "auth/settings/kerberos_settings.h"
-#include "foundation/base/utf8.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "machines/sasl/kerberos_names.h"
+#include "broker/auth/authenticator.h"
+#include "common/auth/settings/kerberos_settings.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/machines/sasl/kerberos_names.h"
 
 namespace highwater::auth {
 namespace {

@@ -1,4 +1,4 @@
-#include "auth/server/key_source.h"
+#include "broker/auth/key_source.h"
 
 #include <algorithm>
 

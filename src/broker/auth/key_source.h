@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "auth/settings/provider_endpoint.h"
-#include "foundation/base/log.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "machines/sasl/jwt.h"
+#include "common/auth/settings/provider_endpoint.h"
+#include "common/foundation/base/log.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/machines/sasl/jwt.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/server/ldap_authenticator.h"
+#include "broker/auth/ldap_authenticator.h"
 
 #include <algorithm>
 #include <array>
@@ -6,13 +6,13 @@
 #include <mutex>
 #include <utility>
 
-#include "auth/server/ldap_directory.h"
-#include "auth/server/ldap_password.h"
-#include "auth/settings/sasl_settings.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/secrets.h"
-#include "io/linux/clock.h"
-#include "io/linux/identity/blocking_worker.h"
+#include "broker/auth/ldap_directory.h"
+#include "broker/auth/ldap_password.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/identity/blocking_worker.h"
 
 namespace highwater::auth {
 namespace {

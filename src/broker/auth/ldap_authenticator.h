@@ -2,8 +2,8 @@
 // logins that need it.
 #pragma once
 
-#include "auth/server/authenticator.h"
-#include "foundation/base/properties.h"
+#include "broker/auth/authenticator.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::auth {
 

@@ -1,8 +1,8 @@
-#include "auth/server/ldap_directory.h"
+#include "broker/auth/ldap_directory.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::auth {
 namespace {

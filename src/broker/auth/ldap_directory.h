@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "auth/server/ldap_session.h"
-#include "foundation/base/log.h"
-#include "io/linux/clock.h"
-#include "io/tls/context.h"
+#include "broker/auth/ldap_session.h"
+#include "common/foundation/base/log.h"
+#include "common/io/linux/clock.h"
+#include "common/io/tls/context.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/server/ldap_lookup.h"
+#include "broker/auth/ldap_lookup.h"
 
 #include <fmt/format.h>
 
@@ -7,11 +7,11 @@
 #include <span>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "machines/access/groups.h"
-#include "machines/sasl/ldap_attributes.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/access/groups.h"
+#include "common/machines/sasl/ldap_attributes.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "auth/server/ldap_session.h"
-#include "auth/server/related.h"
-#include "protocol/api/access.h"
+#include "broker/auth/ldap_session.h"
+#include "broker/auth/related.h"
+#include "common/protocol/api/access.h"
 
 namespace highwater::auth {
 

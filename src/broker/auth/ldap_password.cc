@@ -1,11 +1,11 @@
-#include "auth/server/ldap_password.h"
+#include "broker/auth/ldap_password.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "auth/server/ldap_session.h"
+#include "broker/auth/ldap_session.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/server/ldap_session.h"
+#include "broker/auth/ldap_session.h"
 
 #include <algorithm>
 #include <map>
@@ -6,8 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::auth {
 namespace {

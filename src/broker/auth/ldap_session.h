@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "io/linux/ldap/ldap_connection.h"
-#include "machines/sasl/ldap.h"
+#include "common/io/linux/ldap/ldap_connection.h"
+#include "common/machines/sasl/ldap.h"
 
 namespace highwater::auth {
 

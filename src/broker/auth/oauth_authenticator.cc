@@ -3,11 +3,11 @@
 
 #include <utility>
 
-#include "auth/server/authenticator.h"
-#include "auth/server/key_source.h"
-#include "foundation/base/whole_number.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/text.h"
+#include "broker/auth/authenticator.h"
+#include "broker/auth/key_source.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

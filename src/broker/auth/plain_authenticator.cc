@@ -1,6 +1,6 @@
-#include "auth/server/authenticator.h"
-#include "auth/settings/sasl_settings.h"
-#include "machines/sasl/plain.h"
+#include "broker/auth/authenticator.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/machines/sasl/plain.h"
 
 namespace highwater::auth {
 namespace {

@@ -1,9 +1,9 @@
-#include "auth/server/sasl_listener.h"
+#include "broker/auth/sasl_listener.h"
 
-#include "auth/server/ldap_authenticator.h"
-#include "auth/settings/sasl_settings.h"
-#include "machines/sasl/ldap_settings.h"
-#include "machines/sasl/text.h"
+#include "broker/auth/ldap_authenticator.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/machines/sasl/ldap_settings.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

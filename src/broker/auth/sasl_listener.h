@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "auth/server/authenticator.h"
-#include "foundation/base/properties.h"
+#include "broker/auth/authenticator.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::auth {
 

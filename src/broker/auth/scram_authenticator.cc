@@ -2,14 +2,14 @@
 #include <algorithm>
 #include <map>
 
-#include "auth/server/authenticator.h"
-#include "auth/settings/sasl_settings.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/delegation_token.h"
-#include "foundation/crypto/secrets.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "machines/sasl/scram.h"
-#include "machines/sasl/text.h"
+#include "broker/auth/authenticator.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/delegation_token.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/machines/sasl/scram.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

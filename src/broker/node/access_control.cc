@@ -1,10 +1,10 @@
-#include "node/access_control.h"
+#include "broker/node/access_control.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "machines/configs/authorizer_settings.h"
+#include "common/machines/configs/authorizer_settings.h"
 
 namespace highwater::node {
 

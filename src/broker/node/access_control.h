@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "machines/configs/broker_settings.h"
-#include "server/network/authorizer.h"
-#include "server/network/client_quotas.h"
+#include "broker/server/network/authorizer.h"
+#include "broker/server/network/client_quotas.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

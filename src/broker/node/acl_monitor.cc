@@ -1,12 +1,12 @@
-#include "node/acl_monitor.h"
+#include "broker/node/acl_monitor.h"
 
 #include <utility>
 
-#include "engine/quorum/raft/raft_service.h"
-#include "machines/access/acl_decision.h"
-#include "machines/access/acl_warnings.h"
-#include "machines/configs/values.h"
-#include "machines/sasl/text.h"
+#include "broker/engine/quorum/raft/raft_service.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/machines/access/acl_warnings.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::node {
 namespace {

@@ -5,11 +5,11 @@
 #include <set>
 #include <string>
 
-#include "auth/server/group_sources.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/auth/group_sources.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::engine {
 class RaftService;

@@ -1,14 +1,14 @@
-#include "node/certificate_reloader.h"
+#include "broker/node/certificate_reloader.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "io/on_worker.h"
-#include "io/tls/session.h"
-#include "machines/configs/dynamic_broker.h"
-#include "node/dynamic_references.h"
-#include "node/listener_tls.h"
+#include "broker/node/dynamic_references.h"
+#include "broker/node/listener_tls.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/on_worker.h"
+#include "common/io/tls/session.h"
+#include "common/machines/configs/dynamic_broker.h"
 
 namespace highwater::node {
 namespace {

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/metadata/image.h"
-#include "node/security.h"
-#include "server/network/config_validator.h"
+#include "broker/node/security.h"
+#include "broker/server/network/config_validator.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::node {
 

@@ -1,11 +1,11 @@
-#include "node/checkpoints.h"
+#include "broker/node/checkpoints.h"
 
 #include <algorithm>
 #include <iterator>
 #include <optional>
 #include <utility>
 
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 namespace highwater::node {
 namespace {

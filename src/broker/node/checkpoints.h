@@ -8,12 +8,12 @@
 #include <memory>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,6 +1,6 @@
-#include "node/clock_watch.h"
+#include "broker/node/clock_watch.h"
 
-#include "foundation/base/expiry_clock.h"
+#include "common/foundation/base/expiry_clock.h"
 
 namespace highwater::node {
 

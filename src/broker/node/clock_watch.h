@@ -1,9 +1,9 @@
 // One line for the operator whenever the wall clock has jumped ahead and is not believed yet (ExpiryClock).
 #pragma once
 
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

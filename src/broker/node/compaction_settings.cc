@@ -1,9 +1,9 @@
-#include "node/compaction_settings.h"
+#include "broker/node/compaction_settings.h"
 
 #include <algorithm>
 #include <optional>
 
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

@@ -4,8 +4,8 @@
 
 #include <cstddef>
 
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "machines/configs/topic_settings.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

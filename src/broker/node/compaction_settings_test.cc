@@ -1,4 +1,4 @@
-#include "node/compaction_settings.h"
+#include "broker/node/compaction_settings.h"
 
 #include <doctest/doctest.h>
 

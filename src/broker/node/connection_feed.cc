@@ -1,13 +1,13 @@
-#include "node/connection_feed.h"
+#include "broker/node/connection_feed.h"
 
 #include <algorithm>
 #include <cctype>
 #include <utility>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
-#include "machines/quota/numeric_address.h"
+#include "broker/machines/quota/numeric_address.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

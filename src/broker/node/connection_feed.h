@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/quota/connection_quotas.h"
-#include "server/network/connection_owner.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/quota/connection_quotas.h"
+#include "broker/server/network/connection_owner.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

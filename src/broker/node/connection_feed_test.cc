@@ -1,4 +1,4 @@
-#include "node/connection_feed.h"
+#include "broker/node/connection_feed.h"
 
 #include <doctest/doctest.h>
 

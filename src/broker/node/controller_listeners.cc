@@ -1,12 +1,12 @@
-#include "node/controller_listeners.h"
+#include "broker/node/controller_listeners.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "engine/quorum/quorum.h"
-#include "node/access_control.h"
-#include "node/listening.h"
+#include "broker/engine/quorum/quorum.h"
+#include "broker/node/access_control.h"
+#include "broker/node/listening.h"
 
 namespace highwater::node {
 

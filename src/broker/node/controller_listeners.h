@@ -7,15 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "machines/configs/broker_settings.h"
-#include "node/connection_feed.h"
-#include "node/security.h"
-#include "server/network/authorizer.h"
-#include "server/network/server.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/node/connection_feed.h"
+#include "broker/node/security.h"
+#include "broker/server/network/authorizer.h"
+#include "broker/server/network/server.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater {
 class LogLevels;

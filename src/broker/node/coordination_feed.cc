@@ -1,11 +1,11 @@
-#include "node/coordination_feed.h"
+#include "broker/node/coordination_feed.h"
 
 #include <algorithm>
 
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
-#include "machines/group/settings.h"
-#include "machines/txn/settings.h"
+#include "broker/machines/group/settings.h"
+#include "broker/machines/txn/settings.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

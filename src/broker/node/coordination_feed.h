@@ -2,10 +2,10 @@
 // this one while they run. One per core, on that core. Kafka: DynamicGroupCoordinatorConfig.
 #pragma once
 
-#include "engine/coordination/coordination_host.h"
-#include "engine/coordination/txn_writes.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "broker/engine/coordination/txn_writes.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,9 +1,9 @@
-#include "node/cordon_reporter.h"
+#include "broker/node/cordon_reporter.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/handlers/cordoned.h"
+#include "broker/server/handlers/cordoned.h"
 
 namespace highwater::node {
 

@@ -4,10 +4,10 @@
 
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/quorum/membership/broker_lifecycle.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/quorum/membership/broker_lifecycle.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

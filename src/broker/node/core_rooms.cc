@@ -1,17 +1,17 @@
-#include "node/core_rooms.h"
+#include "broker/node/core_rooms.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "engine/quorum/quorum.h"
-#include "machines/configs/values.h"
-#include "node/access_control.h"
-#include "node/follower_settings.h"
-#include "node/listening.h"
-#include "node/liveness_settings.h"
-#include "node/registry_client.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/quorum/quorum.h"
+#include "broker/node/access_control.h"
+#include "broker/node/follower_settings.h"
+#include "broker/node/listening.h"
+#include "broker/node/liveness_settings.h"
+#include "broker/node/registry_client.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node {
 namespace {

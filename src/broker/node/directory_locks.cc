@@ -1,8 +1,8 @@
-#include "node/directory_locks.h"
+#include "broker/node/directory_locks.h"
 
 #include <fmt/format.h>
 
-#include "node/reserve_file.h"
+#include "broker/node/reserve_file.h"
 
 namespace highwater::node {
 namespace {

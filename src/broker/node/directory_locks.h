@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "common/foundation/base/result.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

@@ -1,8 +1,8 @@
-#include "node/directory_watch.h"
+#include "broker/node/directory_watch.h"
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::node {
 namespace {

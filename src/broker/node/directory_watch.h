@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/quorum/membership/broker_lifecycle.h"
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/quorum/membership/broker_lifecycle.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

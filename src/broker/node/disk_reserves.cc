@@ -1,4 +1,4 @@
-#include "node/disk_reserves.h"
+#include "broker/node/disk_reserves.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/journal/journal_format.h"
-#include "io/on_worker.h"
-#include "machines/configs/values.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "common/io/on_worker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/disk_budget.h"
-#include "foundation/base/log.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/replica/disk_reserve.h"
-#include "node/reserve_file.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/machines/replica/disk_reserve.h"
+#include "broker/node/reserve_file.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,11 +1,11 @@
-#include "node/dynamic_references.h"
+#include "broker/node/dynamic_references.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "auth/providers/config_providers.h"
-#include "node/listener_tls.h"
+#include "broker/node/listener_tls.h"
+#include "common/auth/providers/config_providers.h"
 
 namespace highwater::node {
 namespace {

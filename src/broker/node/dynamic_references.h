@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "foundation/base/properties.h"
-#include "machines/configs/dynamic_broker.h"
+#include "common/foundation/base/properties.h"
+#include "common/machines/configs/dynamic_broker.h"
 
 namespace highwater::node {
 

@@ -1,6 +1,6 @@
-#include "node/follower_settings.h"
+#include "broker/node/follower_settings.h"
 
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

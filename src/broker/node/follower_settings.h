@@ -1,9 +1,9 @@
 // What the keys of Kafka say of how a broker copies from other replicas.
 #pragma once
 
-#include "engine/replication/fetcher/options.h"
-#include "engine/replication/repair/options.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/replication/fetcher/options.h"
+#include "broker/engine/replication/repair/options.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,10 +1,10 @@
-#include "node/health_feed.h"
+#include "broker/node/health_feed.h"
 
 #include <algorithm>
 
-#include "engine/replication/partition/leader_lease.h"
-#include "engine/replication/repair/disk_monitor.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/repair/disk_monitor.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::node {
 

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/routing/cores.h"
-#include "io/task.h"
-#include "machines/liveness/lease.h"
-#include "machines/replica/disk_health.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/liveness/lease.h"
+#include "broker/machines/replica/disk_health.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 class DiskMonitor;

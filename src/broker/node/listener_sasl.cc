@@ -1,15 +1,15 @@
-#include "node/listener_sasl.h"
+#include "broker/node/listener_sasl.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "auth/client/logins.h"
-#include "auth/server/sasl_listener.h"
-#include "machines/configs/values.h"
-#include "machines/configs/waiting.h"
-#include "machines/sasl/text.h"
-#include "node/listener_tls.h"
+#include "broker/auth/sasl_listener.h"
+#include "broker/node/listener_tls.h"
+#include "common/auth/client/logins.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/configs/waiting.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::node {
 namespace {

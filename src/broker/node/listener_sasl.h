@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "link/security.h"
-#include "machines/configs/broker_settings.h"
+#include "common/foundation/base/log.h"
+#include "common/link/security.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::auth {
 struct SaslListener;

@@ -1,4 +1,4 @@
-#include "node/listener_tls.h"
+#include "broker/node/listener_tls.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "io/tls/session.h"
-#include "io/tls/stores.h"
+#include "common/io/tls/session.h"
+#include "common/io/tls/stores.h"
 
 namespace highwater::node {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "io/tls/context.h"
-#include "io/tls/principal_mapper.h"
+#include "common/io/tls/context.h"
+#include "common/io/tls/principal_mapper.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/listening.h"
+#include "broker/node/listening.h"
 
 #include <algorithm>
 

@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <vector>
 
-#include "machines/configs/broker_settings.h"
-#include "node/connection_feed.h"
-#include "node/security.h"
-#include "server/network/server.h"
+#include "broker/node/connection_feed.h"
+#include "broker/node/security.h"
+#include "broker/server/network/server.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

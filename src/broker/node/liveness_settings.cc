@@ -1,10 +1,10 @@
-#include "node/liveness_settings.h"
+#include "broker/node/liveness_settings.h"
 
 #include <algorithm>
 
-#include "machines/configs/values.h"
-#include "machines/liveness/failure_detector.h"
-#include "machines/liveness/report.h"
+#include "broker/machines/liveness/failure_detector.h"
+#include "broker/machines/liveness/report.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

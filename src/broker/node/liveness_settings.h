@@ -1,9 +1,9 @@
 // The options of failure detection, from a node's settings.
 #pragma once
 
-#include "engine/quorum/liveness/liveness_options.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/liveness/lease.h"
+#include "broker/engine/quorum/liveness/liveness_options.h"
+#include "broker/machines/liveness/lease.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

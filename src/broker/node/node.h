@@ -11,13 +11,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/remote_storage.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/socket.h"
-#include "io/task.h"
-#include "machines/configs/broker_settings.h"
-#include "node/reserve_file.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/node/reserve_file.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::io {
 class Reactor;

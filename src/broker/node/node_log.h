@@ -1,7 +1,7 @@
 // Where the lines of one node go: to the sink it was given, past the levels of its own loggers.
 #pragma once
 
-#include "foundation/base/log_levels.h"
+#include "common/foundation/base/log_levels.h"
 
 namespace highwater::node {
 

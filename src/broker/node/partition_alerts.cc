@@ -1,10 +1,10 @@
-#include "node/partition_alerts.h"
+#include "broker/node/partition_alerts.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "machines/configs/tiering_settings.h"
-#include "node/tiered_topics.h"
+#include "broker/node/tiered_topics.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::node {
 

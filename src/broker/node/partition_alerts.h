@@ -2,9 +2,9 @@
 // replica on this node although it has no tiered storage. One per node, on core 0.
 #pragma once
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "foundation/base/log.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,18 +1,18 @@
-#include "node/partition_feed.h"
+#include "broker/node/partition_feed.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/remote/tiering/tierable.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/stored_topic.h"
-#include "machines/configs/values.h"
-#include "machines/schema/policy.h"
-#include "node/access_control.h"
-#include "node/compaction_settings.h"
-#include "node/cordon_reporter.h"
+#include "broker/engine/remote/tiering/tierable.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "broker/machines/schema/policy.h"
+#include "broker/node/access_control.h"
+#include "broker/node/compaction_settings.h"
+#include "broker/node/cordon_reporter.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/stored_topic.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

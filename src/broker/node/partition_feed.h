@@ -7,11 +7,11 @@
 #include <set>
 #include <string>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

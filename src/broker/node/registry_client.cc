@@ -1,4 +1,4 @@
-#include "node/registry_client.h"
+#include "broker/node/registry_client.h"
 
 #include <fmt/core.h>
 
@@ -6,13 +6,13 @@
 #include <string_view>
 #include <utility>
 
-#include "auth/bearer/bearer_login.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "io/tls/client_pem.h"
-#include "machines/configs/endpoints.h"
-#include "machines/configs/values.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "common/io/tls/client_pem.h"
+#include "common/machines/configs/endpoints.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

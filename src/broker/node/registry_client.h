@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/schema_validator.h"
-#include "http/client/client.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "io/linux/identity/http_client.h"
-#include "machines/configs/topic_settings.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "common/http/client/client.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/io/linux/identity/http_client.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

@@ -1,10 +1,10 @@
-#include "node/remote_reads_feed.h"
+#include "broker/node/remote_reads_feed.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "machines/configs/dynamic_broker.h"
+#include "common/machines/configs/dynamic_broker.h"
 
 namespace highwater::node {
 

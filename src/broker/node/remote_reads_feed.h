@@ -1,9 +1,9 @@
 // Owns a core's RemoteReads, and gives it the broker's dynamic settings.
 #pragma once
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/remote/reads/remote_reads.h"
-#include "machines/configs/broker_settings.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/remote/reads/remote_reads.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

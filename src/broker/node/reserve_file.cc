@@ -1,9 +1,9 @@
-#include "node/reserve_file.h"
+#include "broker/node/reserve_file.h"
 
 #include <memory>
 #include <utility>
 
-#include "io/on_worker.h"
+#include "common/io/on_worker.h"
 
 namespace highwater::node {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

@@ -1,21 +1,21 @@
-#include "node/security.h"
+#include "broker/node/security.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <optional>
 
-#include "auth/server/group_sources.h"
-#include "auth/server/sasl_listener.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "link/authentication_log.h"
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/endpoints.h"
-#include "machines/configs/waiting.h"
-#include "node/listener_tls.h"
-#include "node/registry_client.h"
-#include "server/network/server.h"
+#include "broker/auth/group_sources.h"
+#include "broker/auth/sasl_listener.h"
+#include "broker/node/listener_tls.h"
+#include "broker/node/registry_client.h"
+#include "broker/server/network/server.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/link/authentication_log.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/endpoints.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::node {
 namespace {

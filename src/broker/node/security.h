@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "link/security.h"
-#include "machines/configs/broker_settings.h"
-#include "node/listener_sasl.h"
+#include "broker/node/listener_sasl.h"
+#include "common/foundation/base/log.h"
+#include "common/link/security.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::auth {
 class GroupSources;

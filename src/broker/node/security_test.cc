@@ -1,8 +1,8 @@
-#include "node/security.h"
+#include "broker/node/security.h"
 
 #include <doctest/doctest.h>
 
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
 
 namespace highwater::node {
 namespace {

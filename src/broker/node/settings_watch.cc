@@ -1,11 +1,11 @@
-#include "node/settings_watch.h"
+#include "broker/node/settings_watch.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "machines/configs/waiting.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::node {
 namespace {

@@ -3,10 +3,10 @@
 // gets into the log. On core 0.
 #pragma once
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "foundation/base/log.h"
-#include "machines/configs/topic_settings.h"
-#include "node/security.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/node/security.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/settings_watch.h"
+#include "broker/node/settings_watch.h"
 
 #include <doctest/doctest.h>
 
@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "machines/metadata/loader.h"
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::node {
 namespace {

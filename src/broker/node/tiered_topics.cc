@@ -1,12 +1,12 @@
-#include "node/tiered_topics.h"
+#include "broker/node/tiered_topics.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "engine/remote/tiering/tierable.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/values.h"
+#include "broker/engine/remote/tiering/tierable.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

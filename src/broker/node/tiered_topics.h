@@ -2,9 +2,9 @@
 // local log start as the start of the partition, and Apache's brokers delete remote segments below that.
 #pragma once
 
-#include "foundation/base/result.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "tools/balance/balance.h"
+#include "cli/balance/balance.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,13 +7,13 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/balance/cancel.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
 #include "client/admin/configs.h"
 #include "client/balance/execution.h"
-#include "foundation/base/whole_number.h"
-#include "tools/balance/cancel.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

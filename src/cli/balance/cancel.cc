@@ -1,11 +1,11 @@
-#include "tools/balance/cancel.h"
+#include "cli/balance/cancel.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/framework/console.h"
 #include "client/balance/running_moves.h"
 #include "client/balance/throttles.h"
-#include "tools/frame/console.h"
 
 namespace highwater::tools {
 

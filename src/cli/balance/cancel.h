@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "foundation/base/ids.h"
-#include "tools/cli/target.h"
+#include "cli/commands/target.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::tools {
 

@@ -4,14 +4,14 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/cli.h"
+#include "cli/commands/target.h"
+#include "cli/formats/acl_names.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
 #include "client/rights/questions.h"
-#include "foundation/base/try.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/stored/acl_names.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools {
 namespace {

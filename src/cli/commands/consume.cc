@@ -8,22 +8,22 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/commands/cli.h"
+#include "cli/commands/progress.h"
+#include "cli/commands/record_codec.h"
+#include "cli/commands/start_offsets.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/queries/catalog.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/tool_consumer.h"
 #include "client/consumer/topic_event.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "program/launcher/service_verbs.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/progress.h"
-#include "tools/cli/record_codec.h"
-#include "tools/cli/start_offsets.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/questions/catalog.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/tool_consumer.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/program/launcher/service_verbs.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,16 +3,16 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/cli.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/queries/groups.h"
+#include "cli/queries/offsets.h"
 #include "client/admin/share_groups.h"
 #include "client/admin/streams_groups.h"
-#include "foundation/base/try.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/questions/groups.h"
-#include "tools/questions/offsets.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,20 +3,20 @@
 
 #include <array>
 
-#include "program/launcher/service_verbs.h"
-#include "protocol/api/internal_topics.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/progress.h"
-#include "tools/cli/record_codec.h"
-#include "tools/cli/segment_messages.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/stored/mapped_file.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/outbox.h"
-#include "tools/traffic/standard_input.h"
+#include "cli/commands/cli.h"
+#include "cli/commands/progress.h"
+#include "cli/commands/record_codec.h"
+#include "cli/commands/segment_messages.h"
+#include "cli/commands/target.h"
+#include "cli/formats/mapped_file.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/outbox.h"
+#include "cli/record_io/standard_input.h"
+#include "common/program/launcher/service_verbs.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::tools {
 namespace {

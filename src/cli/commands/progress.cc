@@ -1,10 +1,10 @@
-#include "tools/cli/progress.h"
+#include "cli/commands/progress.h"
 
 #include <unistd.h>
 
 #include <utility>
 
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::tools {
 

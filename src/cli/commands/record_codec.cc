@@ -1,4 +1,4 @@
-#include "tools/cli/record_codec.h"
+#include "cli/commands/record_codec.h"
 
 #include <fmt/format.h>
 

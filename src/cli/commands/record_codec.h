@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -1,12 +1,12 @@
-#include "tools/cli/rows.h"
+#include "cli/commands/rows.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/cli/rows.h"
+#include "cli/commands/rows.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/cli/segment_messages.h"
+#include "cli/commands/segment_messages.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,8 +1,8 @@
-#include "tools/cli/segment_messages.h"
+#include "cli/commands/segment_messages.h"
 
 #include <doctest/doctest.h>
 
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/cli/start_offsets.h"
+#include "cli/commands/start_offsets.h"
 
 #include <fmt/format.h>
 
@@ -10,14 +10,14 @@
 #include <string>
 #include <utility>
 
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/times.h"
+#include "cli/record_io/tool_consumer.h"
 #include "client/consumer/list_offsets.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "io/linux/clock.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/times.h"
-#include "tools/traffic/tool_consumer.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string_view>
 
+#include "cli/framework/arguments.h"
+#include "cli/framework/session.h"
+#include "cli/queries/offsets.h"
 #include "client/consumer/consumer.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/session.h"
-#include "tools/questions/offsets.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/cli/start_offsets.h"
+#include "cli/commands/start_offsets.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/cli/target.h"
+#include "cli/commands/target.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -7,13 +7,13 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
 #include "client/cluster/settings.h"
-#include "foundation/base/nearest_word.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::tools {
 namespace {

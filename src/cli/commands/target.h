@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "tools/cli/rows.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/session.h"
-#include "tools/questions/catalog.h"
+#include "cli/commands/rows.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/session.h"
+#include "cli/queries/catalog.h"
 
 namespace highwater::tools {
 

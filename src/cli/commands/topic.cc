@@ -6,20 +6,20 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/cli.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/topics/describe_topics.h"
+#include "cli/queries/offsets.h"
+#include "cli/queries/resource_configs.h"
 #include "client/admin/log_dirs.h"
-#include "foundation/base/try.h"
-#include "machines/configs/config_table.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/service_topics.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/offsets.h"
-#include "tools/questions/resource_configs.h"
-#include "tools/topics/describe_topics.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/config_table.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/service_topics.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,13 +1,13 @@
-#include "tools/comparison/report.h"
+#include "cli/comparison/report.h"
 
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::tools::comparison {
 

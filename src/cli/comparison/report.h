@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "tools/cli/rows.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/refusal.h"
+#include "cli/commands/rows.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::tools::comparison {
 

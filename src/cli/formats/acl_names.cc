@@ -1,9 +1,9 @@
-#include "tools/stored/acl_names.h"
+#include "cli/formats/acl_names.h"
 
 #include <algorithm>
 #include <string>
 
-#include "protocol/api/acl_names.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "protocol/api/acl.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/stored/mapped_file.h"
+#include "cli/formats/mapped_file.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/bytes.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::tools {
 

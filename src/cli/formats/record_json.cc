@@ -1,4 +1,4 @@
-#include "tools/stored/record_json.h"
+#include "cli/formats/record_json.h"
 
 #include <fmt/format.h>
 
@@ -6,9 +6,9 @@
 #include <array>
 #include <vector>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/wire/reader.h"
-#include "machines/configs/values.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/wire/reader.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::tools {
 namespace {

@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/record.h"
-#include "tools/stored/shapes.h"
+#include "cli/formats/shapes.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::tools {
 

@@ -1,15 +1,15 @@
-#include "tools/stored/record_json.h"
+#include "cli/formats/record_json.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/wire/writer.h"
-#include "protocol/messages/consumer_group_member_metadata_key.h"
-#include "protocol/messages/consumer_group_member_metadata_value.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
-#include "protocol/messages/group_metadata_key.h"
-#include "protocol/messages/group_metadata_value.h"
-#include "protocol/messages/partition_record.h"
-#include "protocol/messages/topic_record.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/consumer_group_member_metadata_key.h"
+#include "common/protocol/messages/consumer_group_member_metadata_value.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
+#include "common/protocol/messages/group_metadata_key.h"
+#include "common/protocol/messages/group_metadata_value.h"
+#include "common/protocol/messages/partition_record.h"
+#include "common/protocol/messages/topic_record.h"
 
 namespace highwater::tools {
 namespace {

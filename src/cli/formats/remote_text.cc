@@ -1,4 +1,4 @@
-#include "tools/stored/remote_text.h"
+#include "cli/formats/remote_text.h"
 
 #include <fmt/format.h>
 
@@ -7,11 +7,11 @@
 #include <expected>
 #include <map>
 
-#include "foundation/wire/reader.h"
-#include "protocol/messages/remote_log_segment_metadata_record.h"
-#include "protocol/messages/remote_log_segment_metadata_snapshot_record.h"
-#include "protocol/messages/remote_log_segment_metadata_update_record.h"
-#include "protocol/messages/remote_partition_delete_metadata_record.h"
+#include "common/foundation/wire/reader.h"
+#include "common/protocol/messages/remote_log_segment_metadata_record.h"
+#include "common/protocol/messages/remote_log_segment_metadata_snapshot_record.h"
+#include "common/protocol/messages/remote_log_segment_metadata_update_record.h"
+#include "common/protocol/messages/remote_partition_delete_metadata_record.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "protocol/records/record.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::tools {
 

@@ -1,14 +1,14 @@
-#include "tools/frame/arguments.h"
+#include "cli/framework/arguments.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

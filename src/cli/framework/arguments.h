@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
 
 #include <fmt/chrono.h>
 

@@ -1,12 +1,12 @@
-#include "tools/frame/csv.h"
+#include "cli/framework/csv.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/saved_text.h"
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/saved_text.h"
 
 namespace highwater::tools {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -1,8 +1,8 @@
-#include "tools/frame/csv.h"
+#include "cli/framework/csv.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::tools {
 

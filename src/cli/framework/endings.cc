@@ -1,7 +1,7 @@
-#include "tools/frame/endings.h"
+#include "cli/framework/endings.h"
 
-#include "tools/frame/console.h"
-#include "tools/frame/kafka_version.h"
+#include "cli/framework/console.h"
+#include "cli/framework/kafka_version.h"
 
 namespace highwater::tools {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "tools/frame/options.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/options.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

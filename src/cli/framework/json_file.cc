@@ -1,4 +1,4 @@
-#include "tools/frame/json_file.h"
+#include "cli/framework/json_file.h"
 
 #include <fmt/format.h>
 
@@ -7,10 +7,10 @@
 #include <set>
 #include <sstream>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/frame/json_file.h"
+#include "cli/framework/json_file.h"
 
 #include <doctest/doctest.h>
 

@@ -1,11 +1,11 @@
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

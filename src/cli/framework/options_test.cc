@@ -1,4 +1,4 @@
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 #include <doctest/doctest.h>
 

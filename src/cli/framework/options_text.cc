@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,12 +1,12 @@
-#include "tools/frame/properties_file.h"
+#include "cli/framework/properties_file.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "auth/providers/references.h"
-#include "foundation/base/saved_text.h"
-#include "tools/frame/text_file.h"
+#include "cli/framework/text_file.h"
+#include "common/auth/providers/references.h"
+#include "common/foundation/base/saved_text.h"
 
 namespace highwater::tools {
 namespace {

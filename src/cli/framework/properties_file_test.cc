@@ -1,10 +1,10 @@
-#include "tools/frame/properties_file.h"
+#include "cli/framework/properties_file.h"
 
 #include <doctest/doctest.h>
 
 #include <fstream>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::tools {
 namespace {

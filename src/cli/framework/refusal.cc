@@ -1,4 +1,4 @@
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
 
 #include <array>
 #include <string_view>

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::tools {
 

@@ -1,15 +1,15 @@
-#include "tools/frame/session.h"
+#include "cli/framework/session.h"
 
 #include <fmt/format.h>
 
+#include "cli/framework/console.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/settings.h"
+#include "cli/framework/words.h"
 #include "client/admin/admin_settings.h"
-#include "io/address_text.h"
-#include "io/linux/addresses.h"
-#include "protocol/api/api_table.h"
-#include "tools/frame/console.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/settings.h"
-#include "tools/frame/words.h"
+#include "common/io/address_text.h"
+#include "common/io/linux/addresses.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::tools {
 namespace {

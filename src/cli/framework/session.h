@@ -11,14 +11,14 @@
 #include <type_traits>
 #include <utility>
 
+#include "cli/framework/arguments.h"
+#include "cli/framework/options.h"
+#include "cli/framework/refusal.h"
 #include "client/admin/client.h"
 #include "client/cluster/cluster.h"
-#include "foundation/base/properties.h"
-#include "io/linux/linux_reactor.h"
-#include "link/channel.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/options.h"
-#include "tools/frame/refusal.h"
+#include "common/foundation/base/properties.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/link/channel.h"
 
 namespace highwater::tools {
 

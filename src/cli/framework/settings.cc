@@ -1,11 +1,11 @@
-#include "tools/frame/settings.h"
+#include "cli/framework/settings.h"
 
 #include <fmt/format.h>
 
+#include "cli/framework/console.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/session.h"
 #include "client/cluster/setting_keys.h"
-#include "tools/frame/console.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/session.h"
 
 namespace highwater::tools {
 namespace {

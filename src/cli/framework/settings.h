@@ -1,8 +1,8 @@
 // A setting of a client that is wrong, as Kafka's tools tell it. Kafka: ConfigDef, ProducerConfig, ConsumerConfig.
 #pragma once
 
+#include "cli/framework/refusal.h"
 #include "client/cluster/settings.h"
-#include "tools/frame/refusal.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/frame/shown.h"
+#include "cli/framework/shown.h"
 
 #include <fmt/format.h>
 

@@ -1,9 +1,9 @@
-#include "tools/frame/table.h"
+#include "cli/framework/table.h"
 
 #include <algorithm>
 
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
 
 namespace highwater::tools {
 

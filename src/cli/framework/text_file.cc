@@ -1,4 +1,4 @@
-#include "tools/frame/text_file.h"
+#include "cli/framework/text_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

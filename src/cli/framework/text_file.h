@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/frame/times.h"
+#include "cli/framework/times.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <chrono>
 #include <optional>
 
-#include "foundation/base/iso_duration.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/iso_duration.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/frame/times.h"
+#include "cli/framework/times.h"
 
 #include <doctest/doctest.h>
 

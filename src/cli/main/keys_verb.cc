@@ -1,12 +1,12 @@
-#include "node/main/keys_verb.h"
+#include "cli/main/keys_verb.h"
 
 #include <fmt/format.h>
 
 #include <cstdio>
 #include <string>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/dynamic_broker.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/dynamic_broker.h"
 
 namespace highwater::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/main/words.h"
+#include "cli/main/words.h"
 
 #include <fmt/ranges.h>
 
@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::node {
 namespace {

@@ -1,6 +1,6 @@
 // tools.h without any tool, for the program that `make run` starts. It does not wait for the tools and the client to
 // compile, which is a quarter of the build of `highwater`.
-#include "tools/tools.h"
+#include "cli/dispatch/tools.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/questions/catalog.h"
+#include "cli/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/framework/session.h"
 #include "client/admin/topics.h"
-#include "foundation/base/ids.h"
-#include "tools/frame/session.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/questions/groups.h"
+#include "cli/queries/groups.h"
 
 #include <fmt/format.h>
 

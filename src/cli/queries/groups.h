@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/queries/catalog.h"
 #include "client/admin/groups.h"
 #include "client/admin/offsets.h"
-#include "tools/questions/catalog.h"
 
 namespace highwater::tools {
 

@@ -1,10 +1,10 @@
-#include "tools/questions/offsets.h"
+#include "cli/queries/offsets.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/framework/console.h"
 #include "client/admin/offsets.h"
-#include "tools/frame/console.h"
 
 namespace highwater::tools {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-#include "tools/questions/catalog.h"
+#include "cli/queries/catalog.h"
 
 namespace highwater::tools {
 

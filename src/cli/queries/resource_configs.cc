@@ -1,4 +1,4 @@
-#include "tools/questions/resource_configs.h"
+#include "cli/queries/resource_configs.h"
 
 namespace highwater::tools {
 

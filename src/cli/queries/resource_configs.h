@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/framework/session.h"
 #include "client/admin/configs.h"
-#include "tools/frame/session.h"
 
 namespace highwater::tools {
 

@@ -1,9 +1,9 @@
-#include "tools/questions/topic_filter.h"
+#include "cli/queries/topic_filter.h"
 
 #include <fmt/format.h>
 
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/regex/regex.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/regex/regex.h"
 
 namespace highwater::tools {
 

@@ -1,8 +1,8 @@
-#include "tools/traffic/events.h"
+#include "cli/record_io/events.h"
 
 #include <nlohmann/json.hpp>
 
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
 
 namespace highwater::tools {
 

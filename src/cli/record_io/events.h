@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 // nlohmann/json.hpp is for those who print.
 #include <nlohmann/json_fwd.hpp>

@@ -1,4 +1,4 @@
-#include "tools/traffic/interruption.h"
+#include "cli/record_io/interruption.h"
 
 #include <signal.h>
 

@@ -1,7 +1,7 @@
 // ^C and SIGTERM end a tool that runs on and on in good order: its reactor stops, and the tool says goodbye.
 #pragma once
 
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::tools {
 

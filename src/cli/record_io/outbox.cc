@@ -1,4 +1,4 @@
-#include "tools/traffic/outbox.h"
+#include "cli/record_io/outbox.h"
 
 #include <fmt/format.h>
 

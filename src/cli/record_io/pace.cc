@@ -1,4 +1,4 @@
-#include "tools/traffic/pace.h"
+#include "cli/record_io/pace.h"
 
 namespace highwater::tools {
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::tools {
 

@@ -1,8 +1,8 @@
-#include "tools/traffic/producer_settings.h"
+#include "cli/record_io/producer_settings.h"
 
+#include "cli/framework/properties_file.h"
+#include "cli/framework/settings.h"
 #include "client/producer/producer_settings.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/settings.h"
 
 namespace highwater::tools {
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {

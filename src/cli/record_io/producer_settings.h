@@ -1,9 +1,9 @@
 // What properties of a producer mean for ours. Kafka: ProducerConfig.
 #pragma once
 
+#include "cli/framework/refusal.h"
 #include "client/producer/producer.h"
-#include "foundation/base/properties.h"
-#include "tools/frame/refusal.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

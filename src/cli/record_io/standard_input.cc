@@ -1,4 +1,4 @@
-#include "tools/traffic/standard_input.h"
+#include "cli/record_io/standard_input.h"
 
 #include <unistd.h>
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "io/future.h"
-#include "io/reactor.h"
+#include "common/io/future.h"
+#include "common/io/reactor.h"
 
 namespace highwater::tools {
 

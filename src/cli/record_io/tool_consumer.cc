@@ -1,14 +1,14 @@
-#include "tools/traffic/tool_consumer.h"
+#include "cli/record_io/tool_consumer.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
+#include "cli/framework/console.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/settings.h"
+#include "cli/queries/topic_filter.h"
 #include "client/consumer/consumer_settings.h"
-#include "tools/frame/console.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/settings.h"
-#include "tools/questions/topic_filter.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
+#include "cli/framework/session.h"
 #include "client/consumer/consumer.h"
-#include "foundation/base/properties.h"
-#include "tools/frame/session.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/traffic/verifiable.h"
+#include "cli/record_io/verifiable.h"
 
 #include <fmt/format.h>
 

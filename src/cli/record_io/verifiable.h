@@ -7,11 +7,11 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
-#include "tools/traffic/interruption.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
+#include "cli/record_io/interruption.h"
 
 namespace highwater::tools {
 

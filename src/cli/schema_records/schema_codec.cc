@@ -4,9 +4,9 @@
 
 #include <csignal>
 
+#include "cli/commands/record_codec.h"
+#include "cli/service_client/endpoint.h"
 #include "serde/registry/http_registry.h"
-#include "services/cli/endpoint.h"
-#include "tools/cli/record_codec.h"
 
 namespace highwater::services {
 namespace {

@@ -5,13 +5,13 @@
 
 #include <csignal>
 
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
+#include "cli/kafka/console_consumer/console_consumer.h"
+#include "cli/schema_records/schema_properties.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
 #include "serde/avro/schema.h"
 #include "serde/protobuf/schema.h"
 #include "serde/registry/framing.h"
-#include "services/record_tools/schema_properties.h"
-#include "tools/console_consumer/console_consumer.h"
 
 namespace highwater::services {
 namespace {

@@ -5,16 +5,16 @@
 #include <algorithm>
 #include <csignal>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
+#include "cli/framework/console.h"
+#include "cli/framework/text_file.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/console_producer/console_producer.h"
+#include "cli/schema_records/schema_properties.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
 #include "serde/registry/framing.h"
-#include "services/record_tools/schema_properties.h"
-#include "tools/console_producer/console_producer.h"
-#include "tools/frame/console.h"
-#include "tools/frame/text_file.h"
-#include "tools/frame/words.h"
 
 namespace highwater::services {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/record_tools/schema_properties.h"
+#include "cli/schema_records/schema_properties.h"
 
 #include <fmt/core.h>
 
 #include <cstdlib>
 
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
 
 namespace highwater::services {
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/properties.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::services {
 

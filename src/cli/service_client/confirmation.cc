@@ -1,4 +1,4 @@
-#include "services/cli/confirmation.h"
+#include "cli/service_client/confirmation.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
@@ -6,9 +6,9 @@
 #include <iostream>
 #include <string>
 
-#include "foundation/base/utf8.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::services {
 

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "tools/frame/arguments.h"
+#include "cli/framework/arguments.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::services {
 

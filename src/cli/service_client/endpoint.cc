@@ -1,4 +1,4 @@
-#include "services/cli/endpoint.h"
+#include "cli/service_client/endpoint.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
@@ -6,13 +6,13 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "auth/bearer/bearer_login.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "machines/sasl/jaas.h"
-#include "tools/frame/properties_file.h"
+#include "cli/framework/properties_file.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "common/machines/sasl/jaas.h"
 
 namespace highwater::services {
 namespace {

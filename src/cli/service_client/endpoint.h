@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "http/client/client.h"
-#include "tools/frame/arguments.h"
+#include "cli/framework/arguments.h"
+#include "common/foundation/json/json.h"
+#include "common/http/client/client.h"
 
 namespace highwater::services {
 

@@ -1,10 +1,10 @@
-#include "services/cli/table.h"
+#include "cli/service_client/table.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::services {
 

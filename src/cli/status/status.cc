@@ -1,15 +1,15 @@
-#include "tools/status/status.h"
+#include "cli/status/status.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
 #include "client/health/health.h"
-#include "foundation/base/utf8.h"
-#include "io/address_text.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/address_text.h"
 
 namespace highwater::tools {
 namespace {

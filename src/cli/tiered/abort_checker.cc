@@ -1,4 +1,4 @@
-#include "tools/tiered/abort_checker.h"
+#include "cli/tiered/abort_checker.h"
 
 #include <fmt/format.h>
 
@@ -6,9 +6,9 @@
 #include <cstddef>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "machines/log/batch_facts.h"
-#include "protocol/records/big_endian.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::tools::tiered {
 namespace {

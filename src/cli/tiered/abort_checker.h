@@ -5,10 +5,10 @@
 #include <map>
 #include <vector>
 
-#include "engine/log/storage/txn_index.h"
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "machines/tiering/remote_segment.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::tools::tiered {
 

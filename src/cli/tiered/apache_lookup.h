@@ -6,8 +6,8 @@
 #include <map>
 #include <vector>
 
-#include "machines/tiering/segment_index.h"
-#include "tools/tiered/offset_ranges.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "cli/tiered/offset_ranges.h"
 
 namespace highwater::tools::tiered {
 

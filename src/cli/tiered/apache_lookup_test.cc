@@ -1,4 +1,4 @@
-#include "tools/tiered/apache_lookup.h"
+#include "cli/tiered/apache_lookup.h"
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>

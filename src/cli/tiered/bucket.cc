@@ -1,12 +1,12 @@
-#include "tools/tiered/bucket.h"
+#include "cli/tiered/bucket.h"
 
 #include <fmt/format.h>
 
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools::tiered {
 namespace {

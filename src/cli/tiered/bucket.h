@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/remote/storage/manifest.h"
-#include "engine/remote/storage/remote_storage.h"
-#include "foundation/base/result.h"
-#include "machines/tiering/remote_segment.h"
-#include "tools/frame/session.h"
+#include "broker/engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "cli/framework/session.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::tools::tiered {
 

@@ -1,17 +1,17 @@
-#include "tools/tiered/commands.h"
+#include "cli/tiered/commands.h"
 
 #include <fmt/format.h>
 
 #include <cstddef>
 #include <vector>
 
+#include "broker/machines/tiering/metadata_records.h"
+#include "cli/queries/offsets.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
 #include "client/admin/offsets.h"
-#include "foundation/base/try.h"
-#include "machines/tiering/metadata_records.h"
-#include "protocol/api/internal_topics.h"
-#include "tools/questions/offsets.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -10,13 +10,13 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/result.h"
-#include "machines/configs/restore_keys.h"
-#include "tools/cli/rows.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/session.h"
-#include "tools/questions/catalog.h"
-#include "tools/tiered/bucket.h"
+#include "cli/commands/rows.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/session.h"
+#include "cli/queries/catalog.h"
+#include "cli/tiered/bucket.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/restore_keys.h"
 
 namespace highwater::tools::tiered {
 

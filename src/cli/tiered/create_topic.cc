@@ -15,21 +15,21 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "cli/tiered/foreign_claims.h"
+#include "cli/tiered/found_segments.h"
+#include "cli/tiered/recorded_segments.h"
+#include "cli/tiered/restore_plan.h"
+#include "cli/tiered/restore_steps.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
 #include "client/admin/offsets.h"
 #include "client/admin/topics.h"
 #include "client/admin/validation.h"
-#include "engine/log/storage/txn_index.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "machines/configs/values.h"
-#include "machines/log/producer_snapshot.h"
-#include "tools/tiered/foreign_claims.h"
-#include "tools/tiered/found_segments.h"
-#include "tools/tiered/recorded_segments.h"
-#include "tools/tiered/restore_plan.h"
-#include "tools/tiered/restore_steps.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/tiered/foreign_claims.h"
+#include "cli/tiered/foreign_claims.h"
 
 #include <fmt/format.h>
 
@@ -6,12 +6,12 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/remote/storage/saved_state.h"
-#include "foundation/base/try.h"
-#include "machines/controller/random_id.h"
-#include "machines/tiering/claims.h"
-#include "tools/frame/console.h"
-#include "tools/tiered/recorded_segments.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "broker/machines/controller/random_id.h"
+#include "broker/machines/tiering/claims.h"
+#include "cli/framework/console.h"
+#include "cli/tiered/recorded_segments.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools::tiered {
 namespace {

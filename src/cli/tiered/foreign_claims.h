@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/tiered/commands.h"
+#include "cli/tiered/commands.h"
 
 namespace highwater::tools::tiered {
 

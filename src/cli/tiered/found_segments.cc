@@ -1,16 +1,16 @@
-#include "tools/tiered/found_segments.h"
+#include "cli/tiered/found_segments.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
 
-#include "engine/log/storage/segment_index.h"
-#include "engine/remote/storage/saved_state.h"
-#include "foundation/base/try.h"
-#include "machines/configs/restore_keys.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::tools::tiered {
 namespace {

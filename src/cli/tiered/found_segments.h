@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "machines/tiering/remote_segment.h"
-#include "tools/tiered/bucket.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "cli/tiered/bucket.h"
 
 namespace highwater::tools::tiered {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::tools::tiered {
 

@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "cli/tiered/found_segments.h"
+#include "cli/tiered/recorded_segments.h"
+#include "cli/tiered/restore_steps.h"
 #include "client/admin/copies.h"
-#include "foundation/base/try.h"
-#include "tools/tiered/found_segments.h"
-#include "tools/tiered/recorded_segments.h"
-#include "tools/tiered/restore_steps.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/tiered/recorded_segments.h"
+#include "cli/tiered/recorded_segments.h"
 
 #include <fmt/format.h>
 
@@ -7,14 +7,14 @@
 #include <utility>
 #include <variant>
 
+#include "broker/machines/tiering/metadata_records.h"
+#include "cli/queries/offsets.h"
+#include "cli/tiered/commands.h"
 #include "client/admin/copies.h"
-#include "foundation/base/try.h"
-#include "machines/tiering/metadata_records.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
-#include "tools/questions/offsets.h"
-#include "tools/tiered/commands.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools::tiered {
 namespace {

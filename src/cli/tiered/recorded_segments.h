@@ -6,12 +6,12 @@
 #include <set>
 #include <span>
 
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "machines/tiering/claims.h"
-#include "machines/tiering/segment_index.h"
-#include "tools/frame/session.h"
-#include "tools/tiered/apache_lookup.h"
+#include "broker/machines/tiering/claims.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "cli/framework/session.h"
+#include "cli/tiered/apache_lookup.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::tools::tiered {
 

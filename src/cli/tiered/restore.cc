@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/tiered/foreign_claims.h"
-#include "tools/tiered/restore_steps.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/tiered/foreign_claims.h"
+#include "cli/tiered/restore_steps.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::tools::tiered {
 namespace {

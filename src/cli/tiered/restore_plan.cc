@@ -1,15 +1,15 @@
-#include "tools/tiered/restore_plan.h"
+#include "cli/tiered/restore_plan.h"
 
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "engine/log/storage/txn_index.h"
-#include "machines/configs/restore_keys.h"
-#include "machines/log/producer_snapshot.h"
-#include "machines/tiering/segment_index.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::tools::tiered {
 namespace {

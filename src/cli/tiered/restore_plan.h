@@ -7,11 +7,11 @@
 #include <span>
 #include <vector>
 
-#include "engine/remote/storage/remote_storage.h"
-#include "foundation/base/result.h"
-#include "machines/log/epochs.h"
-#include "machines/log/producers.h"
-#include "machines/tiering/remote_segment.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/machines/log/epochs.h"
+#include "broker/machines/log/producers.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::tools::tiered {
 

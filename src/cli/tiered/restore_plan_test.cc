@@ -1,4 +1,4 @@
-#include "tools/tiered/restore_plan.h"
+#include "cli/tiered/restore_plan.h"
 
 #include <doctest/doctest.h>
 
@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/txn_index.h"
-#include "engine/remote/storage/segment_checker.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/producer_snapshot.h"
-#include "tools/tiered/recorded_segments.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/remote/storage/segment_checker.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "cli/tiered/recorded_segments.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/tiered/commands.h"
-#include "tools/tiered/saved_topics.h"
+#include "cli/tiered/commands.h"
+#include "cli/tiered/saved_topics.h"
 
 namespace highwater::tools::tiered {
 

@@ -1,4 +1,4 @@
-#include "tools/tiered/saved_topics.h"
+#include "cli/tiered/saved_topics.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools::tiered {
 namespace {

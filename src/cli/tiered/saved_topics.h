@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/saved_state.h"
-#include "tools/tiered/bucket.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "cli/tiered/bucket.h"
 
 namespace highwater::tools::tiered {
 

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <string>
 
-#include "foundation/base/try.h"
-#include "tools/tiered/restore_steps.h"
+#include "cli/tiered/restore_steps.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools::tiered {
 namespace {

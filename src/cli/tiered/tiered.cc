@@ -1,19 +1,19 @@
-#include "tools/tiered/tiered.h"
+#include "cli/tiered/tiered.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "machines/configs/tiering_settings.h"
-#include "node/config/load.h"
-#include "node/process/remote_store.h"
-#include "tools/cli/target.h"
-#include "tools/comparison/report.h"
-#include "tools/frame/console.h"
-#include "tools/tiered/commands.h"
+#include "broker/node/config/load.h"
+#include "broker/node/process/remote_store.h"
+#include "cli/commands/target.h"
+#include "cli/comparison/report.h"
+#include "cli/framework/console.h"
+#include "cli/tiered/commands.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::tools {
 namespace {

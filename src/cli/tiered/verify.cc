@@ -13,18 +13,18 @@
 #include <utility>
 #include <vector>
 
-#include "engine/remote/storage/chunk_codec.h"
-#include "engine/remote/storage/segment_checker.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "machines/tiering/metadata_records.h"
-#include "tools/cli/target.h"
-#include "tools/comparison/report.h"
-#include "tools/tiered/abort_checker.h"
-#include "tools/tiered/commands.h"
-#include "tools/tiered/foreign_claims.h"
-#include "tools/tiered/found_segments.h"
-#include "tools/tiered/recorded_segments.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
+#include "broker/engine/remote/storage/segment_checker.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "cli/commands/target.h"
+#include "cli/comparison/report.h"
+#include "cli/tiered/abort_checker.h"
+#include "cli/tiered/commands.h"
+#include "cli/tiered/foreign_claims.h"
+#include "cli/tiered/found_segments.h"
+#include "cli/tiered/recorded_segments.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::tools::tiered {
 namespace {

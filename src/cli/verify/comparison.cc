@@ -1,4 +1,4 @@
-#include "tools/verify/comparison.h"
+#include "cli/verify/comparison.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/log/batch_facts.h"
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_reader.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools {
 

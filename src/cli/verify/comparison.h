@@ -16,8 +16,8 @@
 #include <unordered_map>
 #include <utility>
 
-#include "foundation/base/ids.h"
-#include "protocol/records/batch_scan.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/verify/comparison.h"
+#include "cli/verify/comparison.h"
 
 #include <doctest/doctest.h>
 

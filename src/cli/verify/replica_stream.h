@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "tools/frame/session.h"
-#include "tools/verify/comparison.h"
+#include "cli/framework/session.h"
+#include "cli/verify/comparison.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::tools {
 

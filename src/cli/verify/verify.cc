@@ -1,4 +1,4 @@
-#include "tools/verify/verify.h"
+#include "cli/verify/verify.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/questions/offsets.h"
-#include "tools/questions/resource_configs.h"
-#include "tools/topics/describe_topics.h"
-#include "tools/verify/replica_stream.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/kafka/topics/describe_topics.h"
+#include "cli/queries/offsets.h"
+#include "cli/queries/resource_configs.h"
+#include "cli/verify/replica_stream.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
 
 namespace highwater::client::admin {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/admin/client.h"
-#include "protocol/api/access.h"
+#include "common/protocol/api/access.h"
 
 namespace highwater::client::admin {
 

@@ -1,10 +1,10 @@
 #include "client/admin/acls.h"
 
 #include "client/admin/call.h"
-#include "protocol/messages/create_acls_request.h"
-#include "protocol/messages/create_acls_response.h"
-#include "protocol/messages/delete_acls_response.h"
-#include "protocol/messages/describe_acls_response.h"
+#include "common/protocol/messages/create_acls_request.h"
+#include "common/protocol/messages/create_acls_response.h"
+#include "common/protocol/messages/delete_acls_response.h"
+#include "common/protocol/messages/describe_acls_response.h"
 
 namespace highwater::client::admin {
 

@@ -4,9 +4,9 @@
 #include <set>
 
 #include "client/admin/client.h"
-#include "protocol/api/acl.h"
-#include "protocol/messages/delete_acls_request.h"
-#include "protocol/messages/describe_acls_request.h"
+#include "common/protocol/api/acl.h"
+#include "common/protocol/messages/delete_acls_request.h"
+#include "common/protocol/messages/describe_acls_request.h"
 
 namespace highwater::client::admin {
 

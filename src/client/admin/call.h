@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "client/admin/client.h"
-#include "link/call.h"
+#include "common/link/call.h"
 
 namespace highwater::client::admin {
 

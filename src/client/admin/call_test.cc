@@ -4,14 +4,14 @@
 #include "client/admin/topics.h"
 #include "client/admin/users.h"
 #include "client/cluster/test_broker.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
-#include "protocol/messages/delete_records_request.h"
-#include "protocol/messages/delete_records_response.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
-#include "protocol/messages/offset_fetch_request.h"
-#include "protocol/messages/offset_fetch_response.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
+#include "common/protocol/messages/delete_records_request.h"
+#include "common/protocol/messages/delete_records_response.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
+#include "common/protocol/messages/offset_fetch_request.h"
+#include "common/protocol/messages/offset_fetch_response.h"
 
 namespace highwater::client::admin {
 

@@ -4,13 +4,13 @@
 
 #include "client/admin/call.h"
 #include "client/admin/validation.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/messages/describe_configs_request.h"
-#include "protocol/messages/describe_configs_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
-#include "protocol/messages/list_config_resources_request.h"
-#include "protocol/messages/list_config_resources_response.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/messages/describe_configs_request.h"
+#include "common/protocol/messages/describe_configs_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
+#include "common/protocol/messages/list_config_resources_request.h"
+#include "common/protocol/messages/list_config_resources_response.h"
 
 namespace highwater::client::admin {
 

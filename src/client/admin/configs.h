@@ -4,7 +4,7 @@
 #include <set>
 
 #include "client/admin/client.h"
-#include "protocol/api/config_source.h"
+#include "common/protocol/api/config_source.h"
 
 namespace highwater::client::admin {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "client/admin/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
 
 namespace highwater::client::admin {
 

@@ -5,7 +5,7 @@
 
 #include "client/admin/client.h"
 #include "client/consumer/group_coordinator.h"
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::client::admin {
 

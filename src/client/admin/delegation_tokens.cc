@@ -1,15 +1,15 @@
 #include "client/admin/delegation_tokens.h"
 
 #include "client/admin/call.h"
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/create_delegation_token_request.h"
-#include "protocol/messages/create_delegation_token_response.h"
-#include "protocol/messages/describe_delegation_token_request.h"
-#include "protocol/messages/describe_delegation_token_response.h"
-#include "protocol/messages/expire_delegation_token_request.h"
-#include "protocol/messages/expire_delegation_token_response.h"
-#include "protocol/messages/renew_delegation_token_request.h"
-#include "protocol/messages/renew_delegation_token_response.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/create_delegation_token_request.h"
+#include "common/protocol/messages/create_delegation_token_response.h"
+#include "common/protocol/messages/describe_delegation_token_request.h"
+#include "common/protocol/messages/describe_delegation_token_response.h"
+#include "common/protocol/messages/expire_delegation_token_request.h"
+#include "common/protocol/messages/expire_delegation_token_response.h"
+#include "common/protocol/messages/renew_delegation_token_request.h"
+#include "common/protocol/messages/renew_delegation_token_response.h"
 
 namespace highwater::client::admin {
 namespace {

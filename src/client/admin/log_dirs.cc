@@ -1,10 +1,10 @@
 #include "client/admin/log_dirs.h"
 
 #include "client/admin/call.h"
-#include "protocol/messages/alter_replica_log_dirs_request.h"
-#include "protocol/messages/alter_replica_log_dirs_response.h"
-#include "protocol/messages/describe_log_dirs_request.h"
-#include "protocol/messages/describe_log_dirs_response.h"
+#include "common/protocol/messages/alter_replica_log_dirs_request.h"
+#include "common/protocol/messages/alter_replica_log_dirs_response.h"
+#include "common/protocol/messages/describe_log_dirs_request.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::client::admin {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/admin/client.h"
-#include "protocol/api/log_faults.h"
+#include "common/protocol/api/log_faults.h"
 
 namespace highwater::client::admin {
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "client/admin/call.h"
-#include "protocol/api/mirror.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
 
 namespace highwater::client::admin {
 

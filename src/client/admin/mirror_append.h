@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/admin/client.h"
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::client::admin {
 

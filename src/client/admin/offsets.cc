@@ -4,10 +4,10 @@
 
 #include "client/admin/call.h"
 #include "client/consumer/list_offsets.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
-#include "protocol/messages/offset_delete_request.h"
-#include "protocol/messages/offset_delete_response.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
+#include "common/protocol/messages/offset_delete_request.h"
+#include "common/protocol/messages/offset_delete_response.h"
 
 namespace highwater::client::admin {
 

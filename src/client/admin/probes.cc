@@ -4,11 +4,11 @@
 
 #include "client/admin/call.h"
 #include "client/consumer/list_offsets.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/describe_quorum_request.h"
+#include "common/protocol/messages/describe_quorum_response.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::client::admin {
 

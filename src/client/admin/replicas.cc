@@ -1,12 +1,12 @@
 #include "client/admin/replicas.h"
 
 #include "client/admin/call.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
-#include "protocol/messages/list_partition_reassignments_request.h"
-#include "protocol/messages/list_partition_reassignments_response.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
+#include "common/protocol/messages/list_partition_reassignments_request.h"
+#include "common/protocol/messages/list_partition_reassignments_response.h"
 
 namespace highwater::client::admin {
 

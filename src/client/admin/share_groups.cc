@@ -3,14 +3,14 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
-#include "protocol/messages/alter_share_group_offsets_request.h"
-#include "protocol/messages/alter_share_group_offsets_response.h"
-#include "protocol/messages/delete_share_group_offsets_request.h"
-#include "protocol/messages/delete_share_group_offsets_response.h"
-#include "protocol/messages/describe_share_group_offsets_request.h"
-#include "protocol/messages/describe_share_group_offsets_response.h"
-#include "protocol/messages/share_group_describe_request.h"
-#include "protocol/messages/share_group_describe_response.h"
+#include "common/protocol/messages/alter_share_group_offsets_request.h"
+#include "common/protocol/messages/alter_share_group_offsets_response.h"
+#include "common/protocol/messages/delete_share_group_offsets_request.h"
+#include "common/protocol/messages/delete_share_group_offsets_response.h"
+#include "common/protocol/messages/describe_share_group_offsets_request.h"
+#include "common/protocol/messages/describe_share_group_offsets_response.h"
+#include "common/protocol/messages/share_group_describe_request.h"
+#include "common/protocol/messages/share_group_describe_response.h"
 
 namespace highwater::client::admin {
 namespace {

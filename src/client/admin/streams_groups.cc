@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/leave_group_response.h"
-#include "protocol/messages/streams_group_describe_request.h"
-#include "protocol/messages/streams_group_describe_response.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/leave_group_response.h"
+#include "common/protocol/messages/streams_group_describe_request.h"
+#include "common/protocol/messages/streams_group_describe_response.h"
 
 namespace highwater::client::admin {
 namespace {

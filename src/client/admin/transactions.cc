@@ -1,16 +1,16 @@
 #include "client/admin/transactions.h"
 
 #include "client/admin/call.h"
-#include "protocol/messages/describe_producers_request.h"
-#include "protocol/messages/describe_producers_response.h"
-#include "protocol/messages/describe_transactions_request.h"
-#include "protocol/messages/describe_transactions_response.h"
-#include "protocol/messages/init_producer_id_request.h"
-#include "protocol/messages/init_producer_id_response.h"
-#include "protocol/messages/list_transactions_request.h"
-#include "protocol/messages/list_transactions_response.h"
-#include "protocol/messages/write_txn_markers_request.h"
-#include "protocol/messages/write_txn_markers_response.h"
+#include "common/protocol/messages/describe_producers_request.h"
+#include "common/protocol/messages/describe_producers_response.h"
+#include "common/protocol/messages/describe_transactions_request.h"
+#include "common/protocol/messages/describe_transactions_response.h"
+#include "common/protocol/messages/init_producer_id_request.h"
+#include "common/protocol/messages/init_producer_id_response.h"
+#include "common/protocol/messages/list_transactions_request.h"
+#include "common/protocol/messages/list_transactions_response.h"
+#include "common/protocol/messages/write_txn_markers_request.h"
+#include "common/protocol/messages/write_txn_markers_response.h"
 
 namespace highwater::client::admin {
 

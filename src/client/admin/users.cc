@@ -1,15 +1,15 @@
 #include "client/admin/users.h"
 
 #include "client/admin/call.h"
-#include "foundation/crypto/secrets.h"
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/alter_user_scram_credentials_response.h"
-#include "protocol/messages/describe_client_quotas_request.h"
-#include "protocol/messages/describe_client_quotas_response.h"
-#include "protocol/messages/describe_user_scram_credentials_request.h"
-#include "protocol/messages/describe_user_scram_credentials_response.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/protocol/messages/alter_client_quotas_request.h"
+#include "common/protocol/messages/alter_client_quotas_response.h"
+#include "common/protocol/messages/alter_user_scram_credentials_request.h"
+#include "common/protocol/messages/alter_user_scram_credentials_response.h"
+#include "common/protocol/messages/describe_client_quotas_request.h"
+#include "common/protocol/messages/describe_client_quotas_response.h"
+#include "common/protocol/messages/describe_user_scram_credentials_request.h"
+#include "common/protocol/messages/describe_user_scram_credentials_response.h"
 
 namespace highwater::client::admin {
 

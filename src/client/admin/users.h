@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "client/admin/client.h"
-#include "foundation/crypto/scram.h"
+#include "common/foundation/crypto/scram.h"
 
 namespace highwater::client::admin {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "client/admin/call.h"
-#include "protocol/messages/describe_log_dirs_request.h"
-#include "protocol/messages/describe_log_dirs_response.h"
+#include "common/protocol/messages/describe_log_dirs_request.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::balance {
 

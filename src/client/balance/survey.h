@@ -6,9 +6,9 @@
 
 #include "client/admin/replicas.h"
 #include "client/admin/topics.h"
-#include "foundation/json/json.h"
-#include "machines/balance/disk_report.h"
-#include "machines/balance/planner.h"
+#include "common/foundation/json/json.h"
+#include "common/machines/balance/disk_report.h"
+#include "common/machines/balance/planner.h"
 
 namespace highwater::balance {
 

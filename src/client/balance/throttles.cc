@@ -2,8 +2,8 @@
 
 #include "client/admin/call.h"
 #include "client/admin/configs.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::balance {
 

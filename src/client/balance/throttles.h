@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/balance/survey.h"
-#include "machines/balance/throttle.h"
+#include "common/machines/balance/throttle.h"
 
 namespace highwater::balance {
 

@@ -5,12 +5,12 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/backoff.h"
-#include "link/call.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
+#include "common/foundation/base/backoff.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
 
 namespace highwater::client {
 

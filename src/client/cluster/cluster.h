@@ -13,9 +13,9 @@
 
 #include "client/cluster/connections.h"
 #include "client/cluster/errors.h"
-#include "foundation/base/ids.h"
-#include "io/reactor.h"
-#include "protocol/messages/fwd.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/reactor.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::client {
 

@@ -2,8 +2,8 @@
 
 #include "client/cluster/coordinator.h"
 #include "client/cluster/test_broker.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
 
 namespace highwater::client {
 namespace {

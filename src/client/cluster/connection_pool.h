@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "client/cluster/errors.h"
-#include "link/channel.h"
+#include "common/link/channel.h"
 
 namespace highwater::client {
 

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "client/cluster/test_broker.h"
-#include "link/call.h"
+#include "common/link/call.h"
 
 namespace highwater::client {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "client/cluster/connection_pool.h"
-#include "link/peers.h"
+#include "common/link/peers.h"
 
 namespace highwater::client {
 

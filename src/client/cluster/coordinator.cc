@@ -1,8 +1,8 @@
 #include "client/cluster/coordinator.h"
 
-#include "protocol/api/versions.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
 
 namespace highwater::client {
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "client/cluster/cluster.h"
-#include "link/call.h"
+#include "common/link/call.h"
 
 namespace highwater::client {
 

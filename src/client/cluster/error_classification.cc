@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "client/cluster/errors.h"
-#include "protocol/api/retriable_errors.h"
+#include "common/protocol/api/retriable_errors.h"
 
 namespace highwater::client {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "link/channel.h"
-#include "protocol/api/error_code.h"
+#include "common/link/channel.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::client {
 

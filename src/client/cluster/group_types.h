@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::client {
 

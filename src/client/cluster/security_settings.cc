@@ -1,9 +1,9 @@
 #include "client/cluster/security_settings.h"
 
-#include "auth/client/logins.h"
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/utf8.h"
-#include "io/tls/context.h"
+#include "common/auth/client/logins.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/context.h"
 
 namespace highwater::client {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/cluster/settings.h"
-#include "link/security.h"
+#include "common/link/security.h"
 
 namespace highwater::client {
 

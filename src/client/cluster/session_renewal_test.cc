@@ -1,11 +1,11 @@
 #include "client/cluster/test_broker.h"
-#include "link/call.h"
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/heartbeat_response.h"
-#include "protocol/messages/sasl_authenticate_request.h"
-#include "protocol/messages/sasl_authenticate_response.h"
-#include "protocol/messages/sasl_handshake_request.h"
-#include "protocol/messages/sasl_handshake_response.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/heartbeat_response.h"
+#include "common/protocol/messages/sasl_authenticate_request.h"
+#include "common/protocol/messages/sasl_authenticate_response.h"
+#include "common/protocol/messages/sasl_handshake_request.h"
+#include "common/protocol/messages/sasl_handshake_response.h"
 
 namespace highwater::client {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 
-#include "auth/client/logins.h"
 #include "client/cluster/settings.h"
-#include "foundation/base/nearest_word.h"
+#include "common/auth/client/logins.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::client {
 namespace {

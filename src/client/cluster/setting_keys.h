@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::client {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/cluster/security_settings.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::client {
 namespace {

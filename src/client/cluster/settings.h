@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/cluster/cluster.h"
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::client {
 

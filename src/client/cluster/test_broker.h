@@ -14,17 +14,17 @@
 #include <vector>
 
 #include "client/cluster/settings.h"
-#include "foundation/wire/reader.h"
-#include "io/sim/fabric.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/whole.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
-#include "protocol/messages/request_header.h"
-#include "protocol/messages/response_header.h"
+#include "common/foundation/wire/reader.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/whole.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
+#include "common/protocol/messages/request_header.h"
+#include "common/protocol/messages/response_header.h"
 
 namespace highwater::client {
 

@@ -1,7 +1,7 @@
 #include "client/cluster/topic_id_check.h"
 
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
 
 namespace highwater::client {
 

@@ -4,8 +4,8 @@
 #include <map>
 
 #include "client/cluster/group_types.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::client {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/consumer/sticky_assignment.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::client {
 namespace {

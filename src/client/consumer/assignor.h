@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/consumer/group_assignment.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::client {
 

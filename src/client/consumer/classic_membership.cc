@@ -2,14 +2,14 @@
 
 #include <fmt/format.h>
 
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/heartbeat_response.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/join_group_response.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/leave_group_response.h"
-#include "protocol/messages/sync_group_request.h"
-#include "protocol/messages/sync_group_response.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/heartbeat_response.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/join_group_response.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/leave_group_response.h"
+#include "common/protocol/messages/sync_group_request.h"
+#include "common/protocol/messages/sync_group_response.h"
 
 namespace highwater::client {
 namespace {

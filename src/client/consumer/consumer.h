@@ -27,7 +27,7 @@
 #include "client/consumer/fetcher.h"
 #include "client/consumer/group_member.h"
 #include "client/consumer/topic_watch.h"
-#include "foundation/regex/regex.h"
+#include "common/foundation/regex/regex.h"
 
 namespace highwater::client {
 

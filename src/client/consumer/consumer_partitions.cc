@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/consumer/consumer.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::client {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/iso_duration.h"
+#include "common/foundation/base/iso_duration.h"
 
 namespace highwater::client {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/consumer/consumer.h"
-#include "foundation/base/backoff.h"
+#include "common/foundation/base/backoff.h"
 
 namespace highwater::client {
 namespace {

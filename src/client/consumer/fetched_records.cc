@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::client {
 namespace {

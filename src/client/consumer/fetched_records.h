@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/uuid.h"
-#include "foundation/compress/context_shelf.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/uuid.h"
+#include "common/foundation/compress/context_shelf.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::client {
 

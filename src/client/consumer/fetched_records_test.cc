@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::client {
 namespace {

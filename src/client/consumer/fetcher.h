@@ -13,7 +13,7 @@
 #include "client/consumer/fetched_records.h"
 #include "client/consumer/list_offsets.h"
 #include "client/consumer/notifier.h"
-#include "protocol/messages/fwd.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::client {
 

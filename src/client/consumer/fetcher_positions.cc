@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "client/consumer/fetcher.h"
-#include "link/call.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
 
 namespace highwater::client {
 

@@ -3,11 +3,11 @@
 #include <tuple>
 
 #include "client/consumer/fetcher.h"
-#include "link/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/legacy.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::client {
 namespace {

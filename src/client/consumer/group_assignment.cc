@@ -4,10 +4,10 @@
 #include <iterator>
 #include <utility>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "protocol/messages/consumer_protocol_assignment.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/consumer_protocol_assignment.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
 
 namespace highwater::client {
 

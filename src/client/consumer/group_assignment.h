@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/cluster/group_types.h"
-#include "foundation/wire/values.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::client {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "client/consumer/assignor.h"
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::client {
 namespace {

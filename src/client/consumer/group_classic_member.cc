@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "protocol/messages/describe_groups_request.h"
-#include "protocol/messages/describe_groups_response.h"
+#include "common/protocol/messages/describe_groups_request.h"
+#include "common/protocol/messages/describe_groups_response.h"
 
 namespace highwater::client {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
 
 namespace highwater::client {
 

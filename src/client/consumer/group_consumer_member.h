@@ -3,8 +3,8 @@
 #pragma once
 
 #include "client/consumer/group_member.h"
-#include "foundation/base/uuid.h"
-#include "protocol/messages/consumer_group_heartbeat_response.h"
+#include "common/foundation/base/uuid.h"
+#include "common/protocol/messages/consumer_group_heartbeat_response.h"
 
 namespace highwater::client {
 

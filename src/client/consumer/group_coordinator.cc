@@ -4,14 +4,14 @@
 #include <array>
 
 #include "client/cluster/topic_id_check.h"
-#include "foundation/base/planted.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/offset_commit_response.h"
-#include "protocol/messages/offset_fetch_request.h"
-#include "protocol/messages/offset_fetch_response.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_commit_response.h"
+#include "common/protocol/messages/offset_fetch_request.h"
+#include "common/protocol/messages/offset_fetch_response.h"
 
 namespace highwater::client {
 

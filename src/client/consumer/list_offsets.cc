@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "link/call.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
+#include "common/link/call.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::client {
 namespace {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::client {
 

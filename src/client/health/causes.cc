@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::client::health {
 

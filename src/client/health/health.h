@@ -6,7 +6,7 @@
 
 #include "client/health/causes.h"
 #include "client/health/observation.h"
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::client::health {
 

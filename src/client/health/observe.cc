@@ -5,7 +5,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/replicas.h"
 #include "client/health/health.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::client::health {
 namespace {

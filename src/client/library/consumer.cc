@@ -12,8 +12,8 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::kafka {
 

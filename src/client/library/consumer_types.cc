@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "client/library/errors.h"
-#include "io/linux/clock.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::kafka {
 namespace {

@@ -7,7 +7,7 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::kafka {
 

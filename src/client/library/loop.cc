@@ -1,8 +1,8 @@
 #include "client/library/loop.h"
 
 #include "client/library/runtime_body.h"
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::kafka {
 namespace {

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "client/cluster/cluster.h"
-#include "io/linux/reactor_thread.h"
-#include "io/task.h"
+#include "common/io/linux/reactor_thread.h"
+#include "common/io/task.h"
 
 namespace highwater::kafka {
 

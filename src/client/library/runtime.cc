@@ -5,7 +5,7 @@
 
 #include "client/library/runtime_body.h"
 #include "client/library/task_pool.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::kafka {
 

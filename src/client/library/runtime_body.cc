@@ -7,10 +7,10 @@
 
 #include "client/library/errors.h"
 #include "client/library/task_pool.h"
-#include "foundation/base/try.h"
-#include "io/linux/resolver.h"
-#include "io/linux/resource_limits.h"
-#include "io/linux/start_thread.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/resolver.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::kafka {
 namespace {

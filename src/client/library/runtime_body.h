@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/cluster/cluster.h"
-#include "io/linux/reactor_thread.h"
+#include "common/io/linux/reactor_thread.h"
 
 namespace highwater::io {
 class Resolver;

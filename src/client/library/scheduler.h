@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::kafka {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::kafka {
 namespace {

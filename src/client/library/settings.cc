@@ -10,12 +10,12 @@
 #include <string_view>
 #include <utility>
 
-#include "auth/providers/references.h"
 #include "client/cluster/setting_keys.h"
 #include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
 #include "client/library/share_settings.h"
 #include "client/producer/producer_settings.h"
+#include "common/auth/providers/references.h"
 
 namespace highwater::kafka {
 namespace {

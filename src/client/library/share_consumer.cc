@@ -10,7 +10,7 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/share_settings.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::kafka {
 namespace {

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "io/linux/clock.h"
-#include "io/linux/start_thread.h"
-#include "io/linux/thread_cpu_time.h"
+#include "common/foundation/base/check.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/start_thread.h"
+#include "common/io/linux/thread_cpu_time.h"
 
 namespace highwater::kafka {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/cluster/errors.h"
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::client {
 

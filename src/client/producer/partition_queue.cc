@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::client {
 

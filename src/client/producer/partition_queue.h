@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/producer/record_accumulator.h"
-#include "protocol/records/batch_view.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::client {
 

@@ -1,6 +1,6 @@
 #include "client/producer/partitioner.h"
 
-#include "foundation/base/murmur2.h"
+#include "common/foundation/base/murmur2.h"
 
 namespace highwater::client {
 

@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/random.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::client {
 

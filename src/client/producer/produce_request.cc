@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "link/call.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
+#include "common/link/call.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
 
 namespace highwater::client {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "client/producer/partition_queue.h"
-#include "link/channel.h"
+#include "common/link/channel.h"
 
 namespace highwater::client {
 

@@ -1,7 +1,7 @@
 #include "client/producer/producer_batch.h"
 
-#include "foundation/base/check.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::client {
 namespace {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "client/producer/delivery.h"
-#include "foundation/base/time.h"
-#include "protocol/records/growing_batch.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/records/growing_batch.h"
 
 namespace highwater::client {
 

@@ -7,17 +7,17 @@
 
 #include "client/cluster/test_broker.h"
 #include "client/producer/producer_settings.h"
-#include "protocol/messages/add_partitions_to_txn_request.h"
-#include "protocol/messages/add_partitions_to_txn_response.h"
-#include "protocol/messages/end_txn_request.h"
-#include "protocol/messages/end_txn_response.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
-#include "protocol/messages/init_producer_id_request.h"
-#include "protocol/messages/init_producer_id_response.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
-#include "protocol/records/record_reader.h"
+#include "common/protocol/messages/add_partitions_to_txn_request.h"
+#include "common/protocol/messages/add_partitions_to_txn_response.h"
+#include "common/protocol/messages/end_txn_request.h"
+#include "common/protocol/messages/end_txn_response.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
+#include "common/protocol/messages/init_producer_id_request.h"
+#include "common/protocol/messages/init_producer_id_response.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::client {
 namespace {

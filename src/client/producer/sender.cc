@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "foundation/base/backoff.h"
-#include "link/call.h"
-#include "protocol/messages/init_producer_id_request.h"
-#include "protocol/messages/init_producer_id_response.h"
+#include "common/foundation/base/backoff.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/init_producer_id_request.h"
+#include "common/protocol/messages/init_producer_id_response.h"
 
 namespace highwater::client {
 namespace {

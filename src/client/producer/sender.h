@@ -14,7 +14,7 @@
 #include "client/cluster/cluster.h"
 #include "client/producer/produce_request.h"
 #include "client/producer/producer_options.h"
-#include "foundation/compress/context_shelf.h"
+#include "common/foundation/compress/context_shelf.h"
 
 namespace highwater::client {
 

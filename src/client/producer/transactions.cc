@@ -3,19 +3,19 @@
 #include <utility>
 
 #include "client/cluster/topic_id_check.h"
-#include "protocol/api/transaction_version.h"
-#include "protocol/messages/add_offsets_to_txn_request.h"
-#include "protocol/messages/add_offsets_to_txn_response.h"
-#include "protocol/messages/add_partitions_to_txn_request.h"
-#include "protocol/messages/add_partitions_to_txn_response.h"
-#include "protocol/messages/end_txn_request.h"
-#include "protocol/messages/end_txn_response.h"
-#include "protocol/messages/init_producer_id_request.h"
-#include "protocol/messages/init_producer_id_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
-#include "protocol/messages/txn_offset_commit_request.h"
-#include "protocol/messages/txn_offset_commit_response.h"
+#include "common/protocol/api/transaction_version.h"
+#include "common/protocol/messages/add_offsets_to_txn_request.h"
+#include "common/protocol/messages/add_offsets_to_txn_response.h"
+#include "common/protocol/messages/add_partitions_to_txn_request.h"
+#include "common/protocol/messages/add_partitions_to_txn_response.h"
+#include "common/protocol/messages/end_txn_request.h"
+#include "common/protocol/messages/end_txn_response.h"
+#include "common/protocol/messages/init_producer_id_request.h"
+#include "common/protocol/messages/init_producer_id_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
+#include "common/protocol/messages/txn_offset_commit_request.h"
+#include "common/protocol/messages/txn_offset_commit_response.h"
 
 namespace highwater::client {
 

@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "machines/access/acl_decision.h"
-#include "machines/access/acl_warnings.h"
-#include "protocol/api/acl_names.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/machines/access/acl_warnings.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::client::rights {
 namespace {

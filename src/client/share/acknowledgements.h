@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::client {
 

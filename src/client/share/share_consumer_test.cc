@@ -3,16 +3,16 @@
 #include <fmt/format.h>
 
 #include "client/cluster/test_broker.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
-#include "protocol/messages/share_acknowledge_request.h"
-#include "protocol/messages/share_acknowledge_response.h"
-#include "protocol/messages/share_fetch_request.h"
-#include "protocol/messages/share_fetch_response.h"
-#include "protocol/messages/share_group_heartbeat_request.h"
-#include "protocol/messages/share_group_heartbeat_response.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/control_records.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
+#include "common/protocol/messages/share_acknowledge_request.h"
+#include "common/protocol/messages/share_acknowledge_response.h"
+#include "common/protocol/messages/share_fetch_request.h"
+#include "common/protocol/messages/share_fetch_response.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
+#include "common/protocol/messages/share_group_heartbeat_response.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::client {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/messages/share_group_heartbeat_request.h"
-#include "protocol/messages/share_group_heartbeat_response.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
+#include "common/protocol/messages/share_group_heartbeat_response.h"
 
 namespace highwater::client {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/messages/share_acknowledge_request.h"
-#include "protocol/messages/share_acknowledge_response.h"
-#include "protocol/messages/share_fetch_request.h"
-#include "protocol/messages/share_fetch_response.h"
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/messages/share_acknowledge_request.h"
+#include "common/protocol/messages/share_acknowledge_response.h"
+#include "common/protocol/messages/share_fetch_request.h"
+#include "common/protocol/messages/share_fetch_response.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::client {
 namespace {

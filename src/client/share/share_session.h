@@ -12,7 +12,7 @@
 #include "client/share/acknowledgements.h"
 #include "client/share/acquired_records.h"
 #include "client/share/share_options.h"
-#include "link/call.h"
+#include "common/link/call.h"
 
 namespace highwater::client {
 

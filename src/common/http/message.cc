@@ -1,11 +1,11 @@
-#include "http/message.h"
+#include "common/http/message.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::http {
 namespace {

@@ -1,8 +1,8 @@
-#include "http/message.h"
+#include "common/http/message.h"
 
 #include <doctest/doctest.h>
 
-#include "http/url.h"
+#include "common/http/url.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/url.h"
+#include "common/http/url.h"
 
 #include <arpa/inet.h>
 #include <fmt/core.h>
@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::http {
 namespace {

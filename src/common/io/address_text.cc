@@ -1,4 +1,4 @@
-#include "io/address_text.h"
+#include "common/io/address_text.h"
 
 namespace highwater::io {
 

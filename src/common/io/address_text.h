@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "io/socket.h"
+#include "common/io/socket.h"
 
 namespace highwater::io {
 

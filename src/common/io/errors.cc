@@ -1,4 +1,4 @@
-#include "io/errors.h"
+#include "common/io/errors.h"
 
 namespace highwater::io {
 

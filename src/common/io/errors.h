@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::io {
 

@@ -13,11 +13,11 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/file_part.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "io/errors.h"
-#include "io/future.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/io/errors.h"
+#include "common/io/future.h"
 
 namespace highwater::io {
 

@@ -9,8 +9,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "io/ready.h"
+#include "common/foundation/base/check.h"
+#include "common/io/ready.h"
 
 namespace highwater::io {
 

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "io/future.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/future.h"
 
 namespace highwater::io {
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

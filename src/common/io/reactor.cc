@@ -1,4 +1,4 @@
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::io {
 

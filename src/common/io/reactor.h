@@ -7,13 +7,13 @@
 #include <cstdint>
 #include <functional>
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
-#include "io/file.h"
-#include "io/future.h"
-#include "io/ready.h"
-#include "io/socket.h"
-#include "io/task.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
+#include "common/io/file.h"
+#include "common/io/future.h"
+#include "common/io/ready.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/file_part.h"
+#include "common/foundation/base/file_part.h"
 
 namespace highwater::io {
 

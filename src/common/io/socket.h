@@ -8,11 +8,11 @@
 #include <span>
 #include <string>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/file_part.h"
-#include "foundation/base/time.h"
-#include "io/errors.h"
-#include "io/future.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/time.h"
+#include "common/io/errors.h"
+#include "common/io/future.h"
 
 namespace highwater::io {
 

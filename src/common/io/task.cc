@@ -1,4 +1,4 @@
-#include "io/task.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

@@ -9,9 +9,9 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "io/future.h"
-#include "io/ready.h"
+#include "common/foundation/base/check.h"
+#include "common/io/future.h"
+#include "common/io/ready.h"
 
 namespace highwater::io {
 

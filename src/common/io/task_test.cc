@@ -1,4 +1,4 @@
-#include "io/task.h"
+#include "common/io/task.h"
 
 #include <doctest/doctest.h>
 

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/check.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

@@ -1,7 +1,7 @@
-#include "link/authentication_log.h"
+#include "common/link/authentication_log.h"
 
-#include "foundation/base/utf8.h"
-#include "io/address_text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/address_text.h"
 
 namespace highwater::link {
 

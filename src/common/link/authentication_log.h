@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/log.h"
-#include "io/socket.h"
+#include "common/foundation/base/log.h"
+#include "common/io/socket.h"
 
 namespace highwater::link {
 

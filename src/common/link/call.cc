@@ -1,4 +1,4 @@
-#include "link/call.h"
+#include "common/link/call.h"
 
 namespace highwater::link {
 

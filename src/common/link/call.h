@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/wire/message_ref.h"
-#include "foundation/wire/reader.h"
-#include "link/channel.h"
+#include "common/foundation/wire/message_ref.h"
+#include "common/foundation/wire/reader.h"
+#include "common/link/channel.h"
 
 namespace highwater::link {
 

@@ -1,13 +1,13 @@
-#include "link/channel.h"
+#include "common/link/channel.h"
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/wire/reader.h"
-#include "link/authentication_log.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/request_header.h"
-#include "protocol/messages/response_header.h"
+#include "common/foundation/wire/reader.h"
+#include "common/link/authentication_log.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/request_header.h"
+#include "common/protocol/messages/response_header.h"
 
 namespace highwater::link {
 

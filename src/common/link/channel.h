@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "foundation/wire/writer.h"
-#include "io/reactor.h"
-#include "link/security.h"
-#include "protocol/api/api_key.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/reactor.h"
+#include "common/link/security.h"
+#include "common/protocol/api/api_key.h"
 
 namespace highwater::link {
 

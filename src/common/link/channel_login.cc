@@ -3,16 +3,16 @@
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/wire/reader.h"
-#include "link/authentication_log.h"
-#include "link/channel.h"
-#include "link/sasl_login.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/sasl_authenticate_request.h"
-#include "protocol/messages/sasl_authenticate_response.h"
-#include "protocol/messages/sasl_handshake_request.h"
-#include "protocol/messages/sasl_handshake_response.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/wire/reader.h"
+#include "common/link/authentication_log.h"
+#include "common/link/channel.h"
+#include "common/link/sasl_login.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/sasl_authenticate_request.h"
+#include "common/protocol/messages/sasl_authenticate_response.h"
+#include "common/protocol/messages/sasl_handshake_request.h"
+#include "common/protocol/messages/sasl_handshake_response.h"
 
 namespace highwater::link {
 namespace {

@@ -1,5 +1,5 @@
 // How a channel reads responses, on a socket whose input the test supplies.
-#include "link/channel.h"
+#include "common/link/channel.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::link {
 namespace {

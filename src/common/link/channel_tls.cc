@@ -1,6 +1,6 @@
 // The TLS side of Channel.
-#include "io/tls/tls_socket.h"
-#include "link/channel.h"
+#include "common/io/tls/tls_socket.h"
+#include "common/link/channel.h"
 
 namespace highwater::link {
 

@@ -1,4 +1,4 @@
-#include "link/peers.h"
+#include "common/link/peers.h"
 
 #include <algorithm>
 

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "link/channel.h"
+#include "common/foundation/base/ids.h"
+#include "common/link/channel.h"
 
 namespace highwater::link {
 

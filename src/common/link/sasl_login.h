@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "io/reactor.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
 
 namespace highwater::link {
 

@@ -1,10 +1,10 @@
 #include <algorithm>
 
-#include "foundation/wire/reader.h"
-#include "link/channel.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
+#include "common/foundation/wire/reader.h"
+#include "common/link/channel.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::link {
 

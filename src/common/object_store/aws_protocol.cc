@@ -1,4 +1,4 @@
-#include "object_store/aws_protocol.h"
+#include "common/object_store/aws_protocol.h"
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::object_store {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "object_store/request.h"
+#include "common/object_store/request.h"
 
 namespace highwater::object_store {
 

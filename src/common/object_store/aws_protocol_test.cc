@@ -1,4 +1,4 @@
-#include "object_store/aws_protocol.h"
+#include "common/object_store/aws_protocol.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "object_store/azure.h"
+#include "common/object_store/azure.h"
 
 #include <absl/strings/str_split.h>
 #include <absl/time/time.h>
@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "object_store/http_store.h"
-#include "object_store/renewing_cache.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/object_store/http_store.h"
+#include "common/object_store/renewing_cache.h"
 
 namespace highwater::object_store {
 namespace {

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "object_store/azure_credentials.h"
-#include "object_store/store.h"
+#include "common/object_store/azure_credentials.h"
+#include "common/object_store/store.h"
 
 namespace highwater::object_store {
 

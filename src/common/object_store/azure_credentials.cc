@@ -1,13 +1,13 @@
-#include "object_store/azure_credentials.h"
+#include "common/object_store/azure_credentials.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::object_store {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "object_store/tokens.h"
+#include "common/object_store/tokens.h"
 
 namespace highwater::object_store {
 

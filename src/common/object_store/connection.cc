@@ -1,4 +1,4 @@
-#include "object_store/connection.h"
+#include "common/object_store/connection.h"
 
 #include <arpa/inet.h>
 #include <fmt/core.h>
@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "io/linux/identity/local_sources.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/identity/local_sources.h"
 
 namespace highwater::object_store {
 namespace {

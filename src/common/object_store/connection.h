@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "http/client/client.h"
-#include "http/url.h"
+#include "common/http/client/client.h"
+#include "common/http/url.h"
 
 namespace highwater::object_store {
 

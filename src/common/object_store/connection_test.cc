@@ -1,11 +1,11 @@
 // No case opens a socket.
-#include "object_store/connection.h"
+#include "common/object_store/connection.h"
 
 #include <doctest/doctest.h>
 
 #include <set>
 
-#include "object_store/http_store.h"
+#include "common/object_store/http_store.h"
 
 namespace highwater::object_store {
 namespace {

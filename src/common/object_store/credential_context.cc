@@ -1,4 +1,4 @@
-#include "object_store/credential_context.h"
+#include "common/object_store/credential_context.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/time/clock.h>
@@ -16,9 +16,9 @@
 #include <system_error>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/descriptor.h"
-#include "io/linux/identity/local_sources.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/identity/local_sources.h"
 
 namespace highwater::object_store {
 namespace {

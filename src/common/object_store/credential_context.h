@@ -5,8 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "object_store/connection.h"
-#include "object_store/error.h"
+#include "common/object_store/connection.h"
+#include "common/object_store/error.h"
 
 namespace highwater::object_store {
 

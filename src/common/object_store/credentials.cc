@@ -1,4 +1,4 @@
-#include "object_store/credentials.h"
+#include "common/object_store/credentials.h"
 
 #include <absl/time/time.h>
 #include <fmt/core.h>
@@ -6,12 +6,12 @@
 #include <filesystem>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
-#include "http/url.h"
-#include "io/linux/identity/local_sources.h"
-#include "object_store/profiles.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
+#include "common/http/url.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/object_store/profiles.h"
 
 namespace highwater::object_store {
 namespace {

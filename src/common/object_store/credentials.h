@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "object_store/aws_protocol.h"
-#include "object_store/credential_context.h"
-#include "object_store/renewing_cache.h"
+#include "common/object_store/aws_protocol.h"
+#include "common/object_store/credential_context.h"
+#include "common/object_store/renewing_cache.h"
 
 namespace highwater::object_store {
 

@@ -1,12 +1,12 @@
 // No case opens a socket: the context's functions answer.
-#include "object_store/credentials.h"
+#include "common/object_store/credentials.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
 #include <filesystem>
 
-#include "object_store/test_host.h"
+#include "common/object_store/test_host.h"
 
 namespace highwater::object_store {
 namespace {

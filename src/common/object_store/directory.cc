@@ -1,4 +1,4 @@
-#include "object_store/directory.h"
+#include "common/object_store/directory.h"
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>
@@ -13,10 +13,10 @@
 #include <functional>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
-#include "io/linux/descriptor.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::object_store {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "object_store/store.h"
+#include "common/object_store/store.h"
 
 namespace highwater::object_store {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::object_store {
 

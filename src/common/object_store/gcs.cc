@@ -1,4 +1,4 @@
-#include "object_store/gcs.h"
+#include "common/object_store/gcs.h"
 
 #include <fmt/core.h>
 
@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/crc32c.h"
-#include "foundation/json/json.h"
-#include "object_store/http_store.h"
-#include "object_store/renewing_cache.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/json/json.h"
+#include "common/object_store/http_store.h"
+#include "common/object_store/renewing_cache.h"
 
 namespace highwater::object_store {
 namespace {

@@ -1,5 +1,5 @@
 // Google's AIP-4110 (the search), 4112 (service accounts), 4113 (users), 4115 (metadata) and 4117 (federation).
-#include "object_store/google_credentials.h"
+#include "common/object_store/google_credentials.h"
 
 #include <absl/strings/ascii.h>
 #include <openssl/err.h>
@@ -11,10 +11,10 @@
 #include <system_error>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
-#include "object_store/renewing_cache.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "common/object_store/renewing_cache.h"
 
 namespace highwater::object_store {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "object_store/tokens.h"
+#include "common/object_store/tokens.h"
 
 namespace highwater::object_store {
 

@@ -1,13 +1,13 @@
-#include "object_store/http_store.h"
+#include "common/object_store/http_store.h"
 
 #include <absl/strings/escaping.h>
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::object_store {
 

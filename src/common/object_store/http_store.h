@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "object_store/connection.h"
-#include "object_store/request.h"
-#include "object_store/store.h"
+#include "common/object_store/connection.h"
+#include "common/object_store/request.h"
+#include "common/object_store/store.h"
 
 namespace highwater::object_store {
 

@@ -5,10 +5,10 @@
 #include <deque>
 #include <mutex>
 
-#include "http/server/server.h"
-#include "object_store/azure.h"
-#include "object_store/gcs.h"
-#include "object_store/s3.h"
+#include "common/http/server/server.h"
+#include "common/object_store/azure.h"
+#include "common/object_store/gcs.h"
+#include "common/object_store/s3.h"
 
 namespace highwater::object_store {
 namespace {

@@ -1,4 +1,4 @@
-#include "object_store/profiles.h"
+#include "common/object_store/profiles.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_split.h>
@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::object_store {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "object_store/error.h"
+#include "common/object_store/error.h"
 
 namespace highwater::object_store {
 

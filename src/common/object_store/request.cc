@@ -1,4 +1,4 @@
-#include "object_store/request.h"
+#include "common/object_store/request.h"
 
 #include <absl/strings/str_replace.h>
 #include <fmt/core.h>
@@ -11,10 +11,10 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
 
 namespace highwater::object_store {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "http/client/client.h"
-#include "object_store/error.h"
+#include "common/http/client/client.h"
+#include "common/object_store/error.h"
 
 namespace highwater::object_store {
 

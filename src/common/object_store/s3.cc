@@ -1,16 +1,16 @@
-#include "object_store/s3.h"
+#include "common/object_store/s3.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "object_store/http_store.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "common/object_store/http_store.h"
 
 namespace highwater::object_store {
 namespace {

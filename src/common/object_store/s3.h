@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "object_store/credentials.h"
-#include "object_store/store.h"
+#include "common/object_store/credentials.h"
+#include "common/object_store/store.h"
 
 namespace highwater::object_store {
 

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/slice.h"
-#include "object_store/error.h"
+#include "common/foundation/base/slice.h"
+#include "common/object_store/error.h"
 
 namespace highwater::object_store {
 

@@ -6,10 +6,10 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "object_store/azure.h"
-#include "object_store/directory.h"
-#include "object_store/gcs.h"
-#include "object_store/s3.h"
+#include "common/object_store/azure.h"
+#include "common/object_store/directory.h"
+#include "common/object_store/gcs.h"
+#include "common/object_store/s3.h"
 
 namespace highwater::object_store {
 namespace {

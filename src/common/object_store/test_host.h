@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "io/linux/test_support.h"
-#include "object_store/credential_context.h"
+#include "common/io/linux/test_support.h"
+#include "common/object_store/credential_context.h"
 
 namespace highwater::object_store {
 

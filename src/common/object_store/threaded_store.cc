@@ -1,13 +1,13 @@
-#include "object_store/threaded_store.h"
+#include "common/object_store/threaded_store.h"
 
 #include <mutex>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
-#include "io/linux/store/store_threads.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/store/store_threads.h"
 
 namespace highwater::object_store {
 namespace {

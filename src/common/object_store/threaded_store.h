@@ -7,9 +7,9 @@
 #include <memory>
 #include <string>
 
-#include "foundation/base/time.h"
-#include "io/object_store.h"
-#include "object_store/store.h"
+#include "common/foundation/base/time.h"
+#include "common/io/object_store.h"
+#include "common/object_store/store.h"
 
 namespace highwater::object_store {
 

@@ -1,4 +1,4 @@
-#include "object_store/threaded_store.h"
+#include "common/object_store/threaded_store.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "io/linux/test_support.h"
-#include "object_store/directory.h"
+#include "common/io/linux/test_support.h"
+#include "common/object_store/directory.h"
 
 namespace highwater::object_store {
 namespace {

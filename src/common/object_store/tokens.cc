@@ -1,4 +1,4 @@
-#include "object_store/tokens.h"
+#include "common/object_store/tokens.h"
 
 #include <absl/strings/str_replace.h>
 #include <absl/time/time.h>
@@ -6,9 +6,9 @@
 
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::object_store {
 namespace {

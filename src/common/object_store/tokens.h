@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "object_store/credential_context.h"
-#include "object_store/request.h"
+#include "common/object_store/credential_context.h"
+#include "common/object_store/request.h"
 
 namespace highwater::object_store {
 

@@ -2,9 +2,9 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
-#include "object_store/azure_credentials.h"
-#include "object_store/google_credentials.h"
-#include "object_store/test_host.h"
+#include "common/object_store/azure_credentials.h"
+#include "common/object_store/google_credentials.h"
+#include "common/object_store/test_host.h"
 
 namespace highwater::object_store {
 namespace {

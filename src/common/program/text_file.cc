@@ -1,4 +1,4 @@
-#include "program/text_file.h"
+#include "common/program/text_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

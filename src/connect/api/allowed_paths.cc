@@ -1,4 +1,4 @@
-#include "services/connect/api/allowed_paths.h"
+#include "connect/api/allowed_paths.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "auth/providers/real_path.h"
+#include "common/auth/providers/real_path.h"
 
 namespace highwater::connect {
 

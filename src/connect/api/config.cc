@@ -1,12 +1,12 @@
-#include "services/connect/api/config.h"
+#include "connect/api/config.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect {
 namespace {

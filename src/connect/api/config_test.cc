@@ -1,8 +1,8 @@
-#include "services/connect/api/config.h"
+#include "connect/api/config.h"
 
 #include <doctest/doctest.h>
 
-#include "services/connect/api/connector_file.h"
+#include "connect/api/connector_file.h"
 
 namespace highwater::connect {
 namespace {

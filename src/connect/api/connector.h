@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/json/json.h"
-#include "services/connect/api/allowed_paths.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/allowed_paths.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

@@ -1,10 +1,10 @@
-#include "services/connect/api/connector_file.h"
+#include "connect/api/connector_file.h"
 
 #include <algorithm>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect {
 

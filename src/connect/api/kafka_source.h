@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect {
 

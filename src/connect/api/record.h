@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::connect {
 

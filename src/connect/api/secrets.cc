@@ -1,11 +1,11 @@
-#include "services/connect/api/secrets.h"
+#include "connect/api/secrets.h"
 
 #include <algorithm>
 #include <cctype>
 
-#include "http/message.h"
-#include "http/url.h"
-#include "services/connect/api/config.h"
+#include "common/http/message.h"
+#include "common/http/url.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 namespace {

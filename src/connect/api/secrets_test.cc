@@ -1,4 +1,4 @@
-#include "services/connect/api/secrets.h"
+#include "connect/api/secrets.h"
 
 #include <doctest/doctest.h>
 

@@ -2,8 +2,8 @@
 // call it, also after the task has ended; it must not wait for another system.
 #pragma once
 
-#include "foundation/json/json.h"
-#include "foundation/metrics/text_writer.h"
+#include "common/foundation/json/json.h"
+#include "common/foundation/metrics/text_writer.h"
 
 namespace highwater::connect {
 

@@ -1,14 +1,14 @@
-#include "services/connect/api/value_text.h"
+#include "connect/api/value_text.h"
 
 #include <highwater/serde/codec.h>
 
 #include <cctype>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "services/connect/api/config.h"
-#include "services/datetime/calendar.h"
-#include "services/datetime/date_pattern.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "connect/api/config.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::connect {
 namespace {

@@ -5,19 +5,19 @@
 #include <cstdio>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/url.h"
-#include "program/text_file.h"
-#include "services/cli/endpoint.h"
-#include "services/cli/output_format.h"
-#include "services/cli/table.h"
-#include "services/connect/api/and_then.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/connector_file.h"
-#include "services/connect/api/secrets.h"
-#include "services/connect/cli/verify_command.h"
-#include "services/datetime/calendar.h"
+#include "cli/service_client/endpoint.h"
+#include "cli/service_client/output_format.h"
+#include "cli/service_client/table.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/url.h"
+#include "common/program/text_file.h"
+#include "connect/api/and_then.h"
+#include "connect/api/config.h"
+#include "connect/api/connector_file.h"
+#include "connect/api/secrets.h"
+#include "connect/cli/verify_command.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::services {
 namespace {

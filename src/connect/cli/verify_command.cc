@@ -1,4 +1,4 @@
-#include "services/connect/cli/verify_command.h"
+#include "connect/cli/verify_command.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
@@ -7,12 +7,12 @@
 #include <csignal>
 #include <ctime>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/url.h"
-#include "services/cli/output_format.h"
-#include "services/connect/api/and_then.h"
-#include "tools/comparison/report.h"
+#include "cli/comparison/report.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/url.h"
+#include "connect/api/and_then.h"
 
 namespace highwater::services {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "services/cli/endpoint.h"
+#include "cli/service_client/endpoint.h"
 
 namespace highwater::services {
 

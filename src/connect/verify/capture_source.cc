@@ -1,13 +1,13 @@
-#include "services/connect/verify/capture_source.h"
+#include "connect/verify/capture_source.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <random>
 
-#include "http/message.h"
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/capture/table.h"
+#include "common/http/message.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/capture/table.h"
 
 namespace highwater::connect::verify {
 namespace {

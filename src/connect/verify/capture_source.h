@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "services/connect/verify/source.h"
-#include "services/connectors/capture/options.h"
+#include "connect/connectors/capture/options.h"
+#include "connect/verify/source.h"
 
 namespace highwater::connect::verify {
 

@@ -1,11 +1,11 @@
-#include "services/connect/verify/connector.h"
+#include "connect/verify/connector.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/cluster/connector_offsets.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/cluster/connector_offsets.h"
 
 namespace highwater::connect::verify {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect::verify {
 

@@ -1,4 +1,4 @@
-#include "services/connect/verify/database.h"
+#include "connect/verify/database.h"
 
 #include <fmt/core.h>
 

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connect/comparison/plan.h"
-#include "services/connectors/jdbc/address.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/jdbc/database/address.h"
+#include "connect/verify/comparison/plan.h"
 
 namespace highwater::connect::verify {
 

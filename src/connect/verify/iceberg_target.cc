@@ -6,14 +6,14 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/verify/probe.h"
-#include "services/connect/verify/target.h"
-#include "services/connectors/iceberg/change_events.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg/rest_catalog.h"
-#include "services/connectors/iceberg/routing.h"
-#include "services/connectors/iceberg_scan/table_snapshot.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/scan/table_snapshot.h"
+#include "connect/connectors/iceberg/sink/change_events.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/sink/rest_catalog.h"
+#include "connect/connectors/iceberg/sink/routing.h"
+#include "connect/verify/probe.h"
+#include "connect/verify/target.h"
 
 namespace highwater::connect::verify {
 namespace {

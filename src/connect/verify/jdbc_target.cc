@@ -1,6 +1,6 @@
-#include "services/connect/verify/database.h"
-#include "services/connect/verify/target.h"
-#include "services/connectors/jdbc_sink/planner.h"
+#include "connect/connectors/jdbc/sink/planner.h"
+#include "connect/verify/database.h"
+#include "connect/verify/target.h"
 
 namespace highwater::connect::verify {
 namespace {

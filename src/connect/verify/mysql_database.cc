@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connect/verify/database.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/verify/database.h"
 
 namespace highwater::connect::verify {
 namespace {

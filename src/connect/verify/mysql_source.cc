@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "services/connect/verify/capture_source.h"
-#include "services/connectors/mysql/tls_files.h"
-#include "services/connectors/mysql_source/server.h"
+#include "connect/connectors/mysql/client/tls_files.h"
+#include "connect/connectors/mysql/source/server.h"
+#include "connect/verify/capture_source.h"
 
 namespace highwater::connect::verify {
 namespace {

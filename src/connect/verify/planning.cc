@@ -1,4 +1,4 @@
-#include "services/connect/verify/planning.h"
+#include "connect/verify/planning.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "http/message.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::verify {
 namespace {

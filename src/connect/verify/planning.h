@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "services/connect/verify/table_route.h"
+#include "connect/verify/table_route.h"
 
 namespace highwater::connect::verify {
 

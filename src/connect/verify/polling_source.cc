@@ -5,12 +5,12 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connect/verify/source.h"
-#include "services/connectors/jdbc_source/mysql_catalog.h"
-#include "services/connectors/jdbc_source/position.h"
-#include "services/connectors/jdbc_source/postgres_catalog.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/source/mysql_catalog.h"
+#include "connect/connectors/jdbc/source/position.h"
+#include "connect/connectors/jdbc/source/postgres_catalog.h"
+#include "connect/verify/source.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -4,8 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "http/message.h"
-#include "services/connect/verify/database.h"
+#include "common/http/message.h"
+#include "connect/verify/database.h"
 
 namespace highwater::connect::verify {
 namespace {

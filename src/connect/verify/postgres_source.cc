@@ -1,9 +1,9 @@
 #include <fmt/core.h>
 
-#include "services/connect/verify/capture_source.h"
-#include "services/connectors/postgres_source/position.h"
-#include "services/connectors/postgres_source/publication.h"
-#include "services/connectors/postgres_source/visibility.h"
+#include "connect/connectors/postgres/source/position.h"
+#include "connect/connectors/postgres/source/publication.h"
+#include "connect/connectors/postgres/source/visibility.h"
+#include "connect/verify/capture_source.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connect/verify/probe.h"
+#include "connect/verify/probe.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -1,9 +1,9 @@
-#include "services/connect/verify/record_keys.h"
+#include "connect/verify/record_keys.h"
 
 #include <fmt/core.h>
 
-#include "services/connect/comparison/rows.h"
-#include "services/connect/verify/probe.h"
+#include "connect/verify/comparison/rows.h"
+#include "connect/verify/probe.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/comparison/plan.h"
+#include "connect/verify/comparison/plan.h"
 
 namespace highwater::connect::verify {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/verify/connector.h"
-#include "services/connect/verify/database.h"
-#include "services/connect/verify/probe.h"
+#include "connect/verify/connector.h"
+#include "connect/verify/database.h"
+#include "connect/verify/probe.h"
 
 namespace highwater::connect::verify {
 

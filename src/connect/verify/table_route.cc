@@ -1,12 +1,12 @@
-#include "services/connect/verify/table_route.h"
+#include "connect/verify/table_route.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "services/connect/comparison/rows.h"
-#include "services/connect/verify/planning.h"
+#include "connect/verify/comparison/rows.h"
+#include "connect/verify/planning.h"
 
 namespace highwater::connect::verify {
 

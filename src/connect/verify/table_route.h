@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/comparison/table_comparison.h"
-#include "services/connect/verify/record_keys.h"
-#include "services/connect/verify/source.h"
-#include "services/connect/verify/target.h"
-#include "services/connect/verify/topics.h"
+#include "connect/verify/comparison/table_comparison.h"
+#include "connect/verify/record_keys.h"
+#include "connect/verify/source.h"
+#include "connect/verify/target.h"
+#include "connect/verify/topics.h"
 
 namespace highwater::connect::verify {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/comparison/plan.h"
-#include "services/connect/verify/connector.h"
+#include "connect/verify/comparison/plan.h"
+#include "connect/verify/connector.h"
 
 namespace highwater::connect::verify {
 

@@ -1,9 +1,9 @@
-#include "services/connect/verify/topics.h"
+#include "connect/verify/topics.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "services/connect/verify/connector.h"
+#include "connect/verify/connector.h"
 
 namespace highwater::connect::verify {
 

@@ -1,4 +1,4 @@
-#include "services/connect/verify/verification.h"
+#include "connect/verify/verification.h"
 
 #include <fmt/core.h>
 
@@ -9,9 +9,9 @@
 #include <thread>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/config/topic_sets.h"
-#include "services/connect/verify/table_route.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/config/topic_sets.h"
+#include "connect/verify/table_route.h"
 
 namespace highwater::connect::verify {
 namespace {

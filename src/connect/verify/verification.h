@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/comparison/table_comparison.h"
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
+#include "connect/verify/comparison/table_comparison.h"
 
 namespace highwater::connect::verify {
 

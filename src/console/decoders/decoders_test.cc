@@ -4,9 +4,9 @@
 #include <string>
 #include <utility>
 
-#include "foundation/json/json.h"
-#include "services/console/decoders/message_pack.h"
-#include "services/console/decoders/raw_protobuf.h"
+#include "common/foundation/json/json.h"
+#include "console/decoders/message_pack.h"
+#include "console/decoders/raw_protobuf.h"
 
 namespace highwater::console {
 namespace {

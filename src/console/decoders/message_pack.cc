@@ -1,4 +1,4 @@
-#include "services/console/decoders/message_pack.h"
+#include "console/decoders/message_pack.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -8,9 +8,9 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
 #include "serde/plain/iso_time.h"
 
 namespace highwater::console {

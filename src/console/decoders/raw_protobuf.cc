@@ -1,4 +1,4 @@
-#include "services/console/decoders/raw_protobuf.h"
+#include "console/decoders/raw_protobuf.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/protobuf/stable_order.h"
 #include "serde/protobuf/wire.h"
 

@@ -1,16 +1,16 @@
-#include "services/console/oidc/messages.h"
+#include "console/oidc/messages.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "http/url.h"
-#include "machines/sasl/jwt.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/url.h"
+#include "common/machines/sasl/jwt.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::console::oidc {
 namespace {

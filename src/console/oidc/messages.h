@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/time.h"
-#include "foundation/json/json.h"
-#include "http/message.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/json/json.h"
+#include "common/http/message.h"
 
 namespace highwater::console::oidc {
 

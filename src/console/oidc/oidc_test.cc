@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "foundation/crypto/base64.h"
-#include "services/console/oidc/messages.h"
-#include "services/console/oidc/pending_login.h"
+#include "common/foundation/crypto/base64.h"
+#include "console/oidc/messages.h"
+#include "console/oidc/pending_login.h"
 
 namespace highwater::console::oidc {
 namespace {

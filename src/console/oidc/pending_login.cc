@@ -1,14 +1,14 @@
-#include "services/console/oidc/pending_login.h"
+#include "console/oidc/pending_login.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::console::oidc {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/console/records/coordinator_record.h"
+#include "console/records/coordinator_record.h"
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
-#include "protocol/api/internal_topics.h"
-#include "tools/stored/record_json.h"
+#include "cli/formats/record_json.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::console {
 namespace {

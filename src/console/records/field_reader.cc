@@ -1,4 +1,4 @@
-#include "services/console/records/field_reader.h"
+#include "console/records/field_reader.h"
 
 #include <fmt/core.h>
 
@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/plain/field_index.h"
 
 namespace highwater::console {

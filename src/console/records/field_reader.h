@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "services/console/records/record_text.h"
-#include "services/sql/syntax/expression.h"
+#include "console/records/record_text.h"
+#include "sql/syntax/expression.h"
 
 namespace highwater::console {
 

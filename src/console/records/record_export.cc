@@ -1,15 +1,15 @@
-#include "services/console/records/record_export.h"
+#include "console/records/record_export.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::console {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/console/records/record_text.h"
+#include "console/records/record_text.h"
 
 namespace highwater::console {
 

@@ -1,4 +1,4 @@
-#include "services/console/records/record_filter.h"
+#include "console/records/record_filter.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/sql/functions/registry.h"
-#include "services/sql/syntax/parser.h"
+#include "common/foundation/base/try.h"
+#include "sql/functions/registry.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::console {
 namespace {

@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/console/records/field_reader.h"
-#include "services/console/records/record_text.h"
-#include "services/console/records/untyped_condition.h"
+#include "common/foundation/json/json.h"
+#include "console/records/field_reader.h"
+#include "console/records/record_text.h"
+#include "console/records/untyped_condition.h"
 
 namespace highwater::console {
 

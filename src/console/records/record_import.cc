@@ -1,4 +1,4 @@
-#include "services/console/records/record_import.h"
+#include "console/records/record_import.h"
 
 #include <fmt/format.h>
 
@@ -7,17 +7,17 @@
 #include <map>
 #include <span>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
+#include "cli/framework/csv.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "console/records/record_export.h"
+#include "console/records/record_text.h"
 #include "serde/plain/iso_time.h"
-#include "services/console/records/record_export.h"
-#include "services/console/records/record_text.h"
-#include "tools/frame/csv.h"
-#include "tools/frame/words.h"
 
 namespace highwater::console {
 namespace {

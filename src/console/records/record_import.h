@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::console {
 

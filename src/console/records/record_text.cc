@@ -1,4 +1,4 @@
-#include "services/console/records/record_text.h"
+#include "console/records/record_text.h"
 
 #include <fmt/core.h>
 
@@ -6,14 +6,14 @@
 #include <bit>
 #include <charconv>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/internal_topics.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/internal_topics.h"
+#include "console/decoders/message_pack.h"
+#include "console/decoders/raw_protobuf.h"
+#include "console/records/coordinator_record.h"
 #include "serde/avro/readable_json.h"
-#include "services/console/decoders/message_pack.h"
-#include "services/console/decoders/raw_protobuf.h"
-#include "services/console/records/coordinator_record.h"
 
 namespace highwater::console {
 namespace {

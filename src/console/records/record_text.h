@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/console/records/time_fields.h"
+#include "common/foundation/json/json.h"
+#include "console/records/time_fields.h"
 
 namespace highwater::console {
 

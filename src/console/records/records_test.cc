@@ -6,10 +6,10 @@
 #include <tuple>
 #include <vector>
 
-#include "services/console/records/record_export.h"
-#include "services/console/records/record_filter.h"
-#include "services/console/records/record_import.h"
-#include "services/console/records/record_text.h"
+#include "console/records/record_export.h"
+#include "console/records/record_filter.h"
+#include "console/records/record_import.h"
+#include "console/records/record_text.h"
 
 namespace highwater::console {
 namespace {

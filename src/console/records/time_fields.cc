@@ -1,4 +1,4 @@
-#include "services/console/records/time_fields.h"
+#include "console/records/time_fields.h"
 
 #include <algorithm>
 #include <utility>

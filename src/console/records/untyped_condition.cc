@@ -1,4 +1,4 @@
-#include "services/console/records/untyped_condition.h"
+#include "console/records/untyped_condition.h"
 
 #include <highwater/serde/codec.h>
 
@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "services/sql/types/conversion.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::console {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/expression/binder.h"
+#include "sql/expression/binder.h"
 
 namespace highwater::console {
 

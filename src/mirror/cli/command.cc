@@ -1,10 +1,10 @@
 // The command line of `highwater mirror`.
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/cli/output_format.h"
-#include "services/mirror_cli/commands.h"
-#include "tools/comparison/report.h"
+#include "cli/comparison/report.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/try.h"
+#include "mirror/cli/commands.h"
 
 namespace highwater::services {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/cli/endpoint.h"
+#include "cli/service_client/endpoint.h"
 
 namespace highwater::mirror_cli {
 

@@ -4,15 +4,15 @@
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "services/cli/confirmation.h"
-#include "services/cli/output_format.h"
-#include "services/datetime/calendar.h"
-#include "services/mirror_cli/mirror.h"
-#include "services/mirror_cli/output.h"
-#include "services/mirror_cli/partition_comparison.h"
-#include "tools/cli/target.h"
-#include "tools/frame/words.h"
+#include "cli/commands/target.h"
+#include "cli/framework/words.h"
+#include "cli/service_client/confirmation.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/try.h"
+#include "mirror/cli/mirror.h"
+#include "mirror/cli/output.h"
+#include "mirror/cli/partition_comparison.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -5,12 +5,12 @@
 #include <cstdlib>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/mirroring/filters.h"
-#include "services/mirror_cli/mirror.h"
-#include "services/mirror_cli/output.h"
-#include "services/mirror_cli/source_file.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/config.h"
+#include "mirror/cli/mirror.h"
+#include "mirror/cli/output.h"
+#include "mirror/cli/source_file.h"
+#include "mirror/clusters/filters.h"
 
 namespace highwater::mirror_cli {
 namespace {

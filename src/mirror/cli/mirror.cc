@@ -1,4 +1,4 @@
-#include "services/mirror_cli/mirror.h"
+#include "mirror/cli/mirror.h"
 
 #include <fmt/core.h>
 
@@ -7,13 +7,13 @@
 #include <memory>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/url.h"
-#include "io/linux/linux_reactor.h"
-#include "services/connectors/mirroring/filters.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/url.h"
+#include "common/io/linux/linux_reactor.h"
+#include "mirror/clusters/filters.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "services/connect/api/config.h"
-#include "services/mirror_cli/commands.h"
+#include "common/foundation/base/properties.h"
+#include "connect/api/config.h"
+#include "mirror/cli/commands.h"
 
 namespace highwater::mirror_cli {
 

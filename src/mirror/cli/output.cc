@@ -1,16 +1,16 @@
-#include "services/mirror_cli/output.h"
+#include "mirror/cli/output.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <nlohmann/json.hpp>
 
-#include "foundation/base/utf8.h"
-#include "services/cli/output_format.h"
-#include "services/connect/api/config.h"
-#include "tools/cli/target.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/commands/target.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/api/config.h"
 
 namespace highwater::mirror_cli {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/mirror_cli/commands.h"
+#include "mirror/cli/commands.h"
 
 namespace highwater::mirror_cli {
 

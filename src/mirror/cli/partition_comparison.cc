@@ -1,4 +1,4 @@
-#include "services/mirror_cli/partition_comparison.h"
+#include "mirror/cli/partition_comparison.h"
 
 #include <fmt/core.h>
 
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "services/mirror_cli/record_stream.h"
-#include "tools/comparison/report.h"
+#include "cli/comparison/report.h"
+#include "mirror/cli/record_stream.h"
 
 namespace highwater::mirror_cli {
 

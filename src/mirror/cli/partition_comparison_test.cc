@@ -1,4 +1,4 @@
-#include "services/mirror_cli/partition_comparison.h"
+#include "mirror/cli/partition_comparison.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "services/mirror_cli/partition_reader.h"
+#include "mirror/cli/partition_reader.h"
 
 #include <fmt/core.h>
 
@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "client/consumer/list_offsets.h"
-#include "foundation/base/try.h"
-#include "link/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
+#include "common/foundation/base/try.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::mirror_cli {
 namespace {

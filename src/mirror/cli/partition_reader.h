@@ -5,13 +5,13 @@
 #include <optional>
 #include <string_view>
 
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_reader.h"
-#include "services/mirror_cli/record_stream.h"
-#include "tools/cli/progress.h"
-#include "tools/comparison/report.h"
-#include "tools/questions/catalog.h"
-#include "tools/verify/comparison.h"
+#include "cli/commands/progress.h"
+#include "cli/comparison/report.h"
+#include "cli/queries/catalog.h"
+#include "cli/verify/comparison.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_reader.h"
+#include "mirror/cli/record_stream.h"
 
 namespace highwater::mirror_cli {
 

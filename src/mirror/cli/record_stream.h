@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::mirror_cli {
 

@@ -1,4 +1,4 @@
-#include "services/mirror_cli/source_file.h"
+#include "mirror/cli/source_file.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,16 +7,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/framework/properties_file.h"
 #include "client/cluster/security_settings.h"
 #include "client/cluster/setting_keys.h"
 #include "client/cluster/settings.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "io/tls/client_pem.h"
-#include "machines/sasl/jaas.h"
-#include "program/text_file.h"
-#include "services/connect/api/config.h"
-#include "tools/frame/properties_file.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/client_pem.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/program/text_file.h"
+#include "connect/api/config.h"
 
 namespace highwater::mirror_cli {
 namespace {

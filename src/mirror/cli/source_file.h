@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::mirror_cli {
 

@@ -5,23 +5,23 @@
 #include <map>
 #include <utility>
 
+#include "cli/commands/target.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/words.h"
+#include "cli/queries/offsets.h"
+#include "cli/service_client/output_format.h"
 #include "client/admin/configs.h"
 #include "client/admin/offsets.h"
 #include "client/cluster/settings.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/cli/output_format.h"
-#include "services/connect/api/secrets.h"
-#include "services/connectors/mirroring/filters.h"
-#include "services/mirror_cli/mirror.h"
-#include "services/mirror_cli/output.h"
-#include "services/mirror_cli/partition_comparison.h"
-#include "services/mirror_cli/partition_reader.h"
-#include "services/mirror_cli/source_file.h"
-#include "tools/cli/target.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/words.h"
-#include "tools/questions/offsets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/secrets.h"
+#include "mirror/cli/mirror.h"
+#include "mirror/cli/output.h"
+#include "mirror/cli/partition_comparison.h"
+#include "mirror/cli/partition_reader.h"
+#include "mirror/cli/source_file.h"
+#include "mirror/clusters/filters.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -1,15 +1,15 @@
-#include "services/connectors/mirroring/clusters.h"
+#include "mirror/clusters/clusters.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
-#include "foundation/base/murmur2.h"
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/murmur2.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirroring {
 namespace {

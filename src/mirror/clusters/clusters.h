@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/kafka_source.h"
+#include "connect/api/kafka_source.h"
 
 namespace highwater::connect::mirroring {
 

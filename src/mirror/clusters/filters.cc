@@ -1,4 +1,4 @@
-#include "services/connectors/mirroring/filters.h"
+#include "mirror/clusters/filters.h"
 
 #include <fmt/core.h>
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mirroring/groups.h"
+#include "mirror/clusters/groups.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 
 #include "client/admin/offsets.h"
 #include "client/library/admin_body.h"
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirroring {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mirroring/topics.h"
+#include "mirror/clusters/topics.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <tuple>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/uuid.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/uuid.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirroring {
 namespace {

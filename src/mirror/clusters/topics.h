@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mirroring/clusters.h"
-#include "services/connectors/mirroring/filters.h"
+#include "mirror/clusters/clusters.h"
+#include "mirror/clusters/filters.h"
 
 namespace highwater::connect::mirroring {
 

@@ -1,10 +1,10 @@
-#include "services/connectors/offset_mirror/acl_copier.h"
+#include "mirror/connector/acl_copier.h"
 
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mirroring/topics.h"
+#include "common/foundation/base/try.h"
+#include "mirror/clusters/topics.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

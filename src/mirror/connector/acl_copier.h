@@ -1,9 +1,9 @@
 // Copies the ACLs of mirrored topics, of the groups whose offsets are copied, and of transactional ids. Blocks.
 #pragma once
 
-#include "services/connectors/mirroring/clusters.h"
-#include "services/connectors/mirroring/filters.h"
-#include "services/connectors/offset_mirror/state.h"
+#include "mirror/clusters/clusters.h"
+#include "mirror/clusters/filters.h"
+#include "mirror/connector/state.h"
 
 namespace highwater::connect::offset_mirror {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/offset_mirror/admission.h"
+#include "mirror/connector/admission.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/mirror.h"
-#include "services/connectors/offset_mirror/topic_requests.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/mirror.h"
+#include "mirror/connector/topic_requests.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "services/connectors/mirroring/topics.h"
-#include "services/connectors/offset_mirror/options.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/connector/options.h"
 
 namespace highwater::connect::offset_mirror {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/offset_mirror/task.h"
+#include "mirror/connector/task.h"
 
 namespace highwater::connect {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/offset_mirror/group_copier.h"
+#include "mirror/connector/group_copier.h"
 
 #include <fmt/core.h>
 
@@ -8,8 +8,8 @@
 
 #include "client/admin/share_groups.h"
 #include "client/library/admin_body.h"
-#include "foundation/crypto/crc32c.h"
-#include "io/linux/clock.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

@@ -11,9 +11,9 @@
 #include <set>
 #include <string>
 
-#include "services/connectors/mirroring/groups.h"
-#include "services/connectors/offset_mirror/state.h"
-#include "services/connectors/offset_mirror/sync_status.h"
+#include "mirror/clusters/groups.h"
+#include "mirror/connector/state.h"
+#include "mirror/connector/sync_status.h"
 
 namespace highwater::connect::offset_mirror {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/offset_mirror/options.h"
+#include "mirror/connector/options.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mirroring/topics.h"
-#include "services/connectors/offset_mirror/schema_copier.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/web/client/target.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/connector/schema_copier.h"
 
 // clang-format off
 #define HW_MIRROR_BEARER_KEYS(prefix)                                                                                  \

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mirroring/filters.h"
+#include "mirror/clusters/filters.h"
 
 namespace highwater::connect::offset_mirror {
 

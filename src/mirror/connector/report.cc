@@ -1,10 +1,10 @@
-#include "services/connectors/offset_mirror/report.h"
+#include "mirror/connector/report.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "io/linux/clock.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

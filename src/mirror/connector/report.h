@@ -8,11 +8,11 @@
 #include <optional>
 #include <string>
 
-#include "services/connect/api/secrets.h"
-#include "services/connect/api/task_report.h"
-#include "services/connectors/offset_mirror/state.h"
-#include "services/connectors/offset_mirror/sync_status.h"
-#include "services/mirror_copy/copier_thread.h"
+#include "connect/api/secrets.h"
+#include "connect/api/task_report.h"
+#include "mirror/connector/state.h"
+#include "mirror/connector/sync_status.h"
+#include "mirror/copier/copier_thread.h"
 
 namespace highwater::connect::offset_mirror {
 

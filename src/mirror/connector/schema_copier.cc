@@ -1,14 +1,14 @@
-#include "services/connectors/offset_mirror/schema_copier.h"
+#include "mirror/connector/schema_copier.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <functional>
 
-#include "auth/bearer/bearer_login.h"
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/connectors/mirroring/clusters.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "mirror/clusters/clusters.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/mirroring/filters.h"
-#include "services/connectors/offset_mirror/state.h"
-#include "services/connectors/offset_mirror/sync_status.h"
-#include "services/connectors/web/target.h"
+#include "connect/connectors/web/client/target.h"
+#include "mirror/clusters/filters.h"
+#include "mirror/connector/state.h"
+#include "mirror/connector/sync_status.h"
 
 namespace highwater::connect::offset_mirror {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/offset_mirror/state.h"
+#include "mirror/connector/state.h"
 
 #include <algorithm>
 #include <array>

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/api/connector.h"
-#include "services/mirror_copy/progress.h"
+#include "connect/api/connector.h"
+#include "mirror/copier/progress.h"
 
 namespace highwater::connect::offset_mirror {
 

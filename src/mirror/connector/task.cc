@@ -1,14 +1,14 @@
 // The life cycle of the task, its periodic work and its status.
-#include "services/connectors/offset_mirror/task.h"
+#include "mirror/connector/task.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "services/connectors/offset_mirror/acl_copier.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "mirror/connector/acl_copier.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

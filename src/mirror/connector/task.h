@@ -9,10 +9,10 @@
 #include <set>
 #include <string>
 
-#include "services/connectors/offset_mirror/admission.h"
-#include "services/connectors/offset_mirror/group_copier.h"
-#include "services/connectors/offset_mirror/report.h"
-#include "services/connectors/offset_mirror/schema_copier.h"
+#include "mirror/connector/admission.h"
+#include "mirror/connector/group_copier.h"
+#include "mirror/connector/report.h"
+#include "mirror/connector/schema_copier.h"
 
 namespace highwater::connect::offset_mirror {
 

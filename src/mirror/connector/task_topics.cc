@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "protocol/api/mirror.h"
-#include "services/connectors/offset_mirror/task.h"
-#include "services/connectors/offset_mirror/topic_requests.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/mirror.h"
+#include "mirror/connector/task.h"
+#include "mirror/connector/topic_requests.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

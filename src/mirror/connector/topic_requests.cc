@@ -1,17 +1,17 @@
-#include "services/connectors/offset_mirror/topic_requests.h"
+#include "mirror/connector/topic_requests.h"
 
 #include <utility>
 
 #include "client/admin/call.h"
 #include "client/admin/topics.h"
 #include "client/library/admin_body.h"
-#include "protocol/api/mirror.h"
-#include "protocol/messages/delete_records_request.h"
-#include "protocol/messages/delete_records_response.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/messages/delete_records_request.h"
+#include "common/protocol/messages/delete_records_response.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/mirror_copy/batch_rewriter.h"
+#include "mirror/copier/batch_rewriter.h"
 
 #include <algorithm>
 #include <cstring>
@@ -7,10 +7,10 @@
 #include <set>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/legacy.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::mirror {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "client/consumer/fetched_records.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::mirror {
 

@@ -1,5 +1,5 @@
 // Random source logs, fetched in random pieces, against a model of what a read_committed consumer sees.
-#include "services/mirror_copy/batch_rewriter.h"
+#include "mirror/copier/batch_rewriter.h"
 
 #include <doctest/doctest.h>
 
@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/legacy.h"
-#include "services/mirror_copy/progress.h"
-#include "services/mirror_copy/record_digest.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/legacy.h"
+#include "mirror/copier/progress.h"
+#include "mirror/copier/record_digest.h"
 
 namespace highwater::mirror {
 namespace {

@@ -1,11 +1,11 @@
 // The partitions of a Copier, and the path of their batches.
-#include "services/mirror_copy/copier.h"
+#include "mirror/copier/copier.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "client/library/admin_body.h"
-#include "foundation/base/backoff.h"
+#include "common/foundation/base/backoff.h"
 
 namespace highwater::mirror {
 namespace {

@@ -15,8 +15,8 @@
 
 #include "client/admin/mirror_append.h"
 #include "client/consumer/fetcher.h"
-#include "services/mirror_copy/log_comparison.h"
-#include "services/mirror_copy/progress.h"
+#include "mirror/copier/log_comparison.h"
+#include "mirror/copier/progress.h"
 
 namespace highwater::mirror {
 

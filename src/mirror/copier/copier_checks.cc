@@ -6,7 +6,7 @@
 
 #include "client/admin/topics.h"
 #include "client/library/admin_body.h"
-#include "services/mirror_copy/copier.h"
+#include "mirror/copier/copier.h"
 
 namespace highwater::mirror {
 namespace {

@@ -1,9 +1,9 @@
-#include "services/mirror_copy/copier_thread.h"
+#include "mirror/copier/copier_thread.h"
 
 #include <utility>
 
 #include "client/library/settings.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::mirror {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "client/library/loop.h"
-#include "services/mirror_copy/copier.h"
+#include "mirror/copier/copier.h"
 
 namespace highwater::mirror {
 

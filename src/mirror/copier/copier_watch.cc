@@ -5,8 +5,8 @@
 #include "client/admin/configs.h"
 #include "client/admin/topics.h"
 #include "client/library/admin_body.h"
-#include "foundation/base/whole_number.h"
-#include "services/mirror_copy/copier.h"
+#include "common/foundation/base/whole_number.h"
+#include "mirror/copier/copier.h"
 
 namespace highwater::mirror {
 namespace {

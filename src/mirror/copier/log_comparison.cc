@@ -1,4 +1,4 @@
-#include "services/mirror_copy/log_comparison.h"
+#include "mirror/copier/log_comparison.h"
 
 #include <fmt/core.h>
 
@@ -8,15 +8,15 @@
 
 #include "client/consumer/list_offsets.h"
 #include "client/library/errors.h"
-#include "link/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/legacy.h"
-#include "services/mirror_copy/batch_rewriter.h"
-#include "services/mirror_copy/record_digest.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/legacy.h"
+#include "mirror/copier/batch_rewriter.h"
+#include "mirror/copier/record_digest.h"
 
 namespace highwater::mirror {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "client/cluster/cluster.h"
 #include "client/cluster/group_types.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::mirror {
 

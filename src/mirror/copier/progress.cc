@@ -1,4 +1,4 @@
-#include "services/mirror_copy/progress.h"
+#include "mirror/copier/progress.h"
 
 #include <fmt/core.h>
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/mirror_copy/batch_rewriter.h"
+#include "common/foundation/json/json.h"
+#include "mirror/copier/batch_rewriter.h"
 
 namespace highwater::mirror {
 

@@ -1,12 +1,12 @@
-#include "services/mirror_copy/record_digest.h"
+#include "mirror/copier/record_digest.h"
 
 #include <algorithm>
 #include <functional>
 #include <string_view>
 
-#include "foundation/base/random.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::mirror {
 namespace {

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/cli/endpoint.h"
-#include "services/cli/output_format.h"
-#include "services/registry/cli/line_diff.h"
-#include "services/registry/cli/schema_file.h"
+#include "cli/service_client/endpoint.h"
+#include "cli/service_client/output_format.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "registry/cli/line_diff.h"
+#include "registry/cli/schema_file.h"
 
 namespace highwater::services {
 namespace {

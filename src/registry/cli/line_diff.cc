@@ -1,4 +1,4 @@
-#include "services/registry/cli/line_diff.h"
+#include "registry/cli/line_diff.h"
 
 #include <fmt/core.h>
 

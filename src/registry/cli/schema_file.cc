@@ -1,4 +1,4 @@
-#include "services/registry/cli/schema_file.h"
+#include "registry/cli/schema_file.h"
 
 #include <fmt/core.h>
 
@@ -8,10 +8,10 @@
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::registry {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "foundation/json/json.h"
-#include "tools/frame/arguments.h"
+#include "cli/framework/arguments.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::registry {
 

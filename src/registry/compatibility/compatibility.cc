@@ -1,10 +1,10 @@
-#include "services/registry/compatibility/compatibility.h"
+#include "registry/compatibility/compatibility.h"
 
 #include <fmt/format.h>
 
+#include "registry/compatibility/json_comparison.h"
+#include "registry/compatibility/protobuf_comparison.h"
 #include "serde/avro/resolution.h"
-#include "services/registry/compatibility/json_comparison.h"
-#include "services/registry/compatibility/protobuf_comparison.h"
 
 namespace highwater::registry {
 

@@ -1,4 +1,4 @@
-#include "services/registry/compatibility/compatibility.h"
+#include "registry/compatibility/compatibility.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>

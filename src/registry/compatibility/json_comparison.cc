@@ -1,4 +1,4 @@
-#include "services/registry/compatibility/json_comparison.h"
+#include "registry/compatibility/json_comparison.h"
 
 #include <fmt/format.h>
 

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/registry/compatibility/compatibility.h"
-#include "services/registry/compatibility/json_nodes.h"
+#include "registry/compatibility/compatibility.h"
+#include "registry/compatibility/json_nodes.h"
 
 namespace highwater::registry {
 

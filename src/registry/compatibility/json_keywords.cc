@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <span>
 
+#include "registry/compatibility/json_comparison.h"
 #include "serde/json_schema/value_key.h"
-#include "services/registry/compatibility/json_comparison.h"
 
 namespace highwater::registry {
 namespace {

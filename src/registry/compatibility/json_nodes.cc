@@ -1,4 +1,4 @@
-#include "services/registry/compatibility/json_nodes.h"
+#include "registry/compatibility/json_nodes.h"
 
 #include <algorithm>
 #include <set>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 #include "serde/json_schema/schema.h"
 
 namespace highwater::registry {

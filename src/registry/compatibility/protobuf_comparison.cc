@@ -1,4 +1,4 @@
-#include "services/registry/compatibility/protobuf_comparison.h"
+#include "registry/compatibility/protobuf_comparison.h"
 
 #include <fmt/format.h>
 #include <google/protobuf/descriptor.h>

@@ -1,8 +1,8 @@
 // The compatibility rules of Protobuf. Messages are matched by name, fields by number.
 #pragma once
 
+#include "registry/compatibility/compatibility.h"
 #include "serde/protobuf/schema.h"
-#include "services/registry/compatibility/compatibility.h"
 
 namespace highwater::registry {
 

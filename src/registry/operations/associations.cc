@@ -1,13 +1,13 @@
-#include "services/registry/operations/associations.h"
+#include "registry/operations/associations.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/registry/operations/configuration.h"
-#include "services/registry/operations/deletion.h"
+#include "common/foundation/base/try.h"
+#include "registry/operations/configuration.h"
+#include "registry/operations/deletion.h"
 
 namespace highwater::registry {
 namespace {

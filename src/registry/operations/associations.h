@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/registry/operations/change.h"
-#include "services/registry/operations/registration.h"
+#include "registry/operations/change.h"
+#include "registry/operations/registration.h"
 
 namespace highwater::registry {
 

@@ -1,10 +1,10 @@
-#include "services/registry/operations/associations.h"
+#include "registry/operations/associations.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/base/try.h"
-#include "services/registry/operations/deletion.h"
-#include "services/registry/operations/test_registry.h"
+#include "common/foundation/base/try.h"
+#include "registry/operations/deletion.h"
+#include "registry/operations/test_registry.h"
 
 namespace highwater::registry {
 namespace {

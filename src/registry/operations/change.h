@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "services/registry/state/state.h"
+#include "registry/state/state.h"
 
 namespace highwater::registry {
 

@@ -1,12 +1,12 @@
-#include "services/registry/operations/configuration.h"
+#include "registry/operations/configuration.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>
 
-#include "services/registry/operations/evolution.h"
-#include "services/registry/state/contract.h"
+#include "registry/operations/evolution.h"
+#include "registry/state/contract.h"
 
 namespace highwater::registry {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/operations/change.h"
+#include "registry/operations/change.h"
 
 namespace highwater::registry {
 

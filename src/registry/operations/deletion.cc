@@ -1,11 +1,11 @@
-#include "services/registry/operations/deletion.h"
+#include "registry/operations/deletion.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/registry/operations/configuration.h"
+#include "common/foundation/base/try.h"
+#include "registry/operations/configuration.h"
 
 namespace highwater::registry {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "services/registry/operations/change.h"
+#include "registry/operations/change.h"
 
 namespace highwater::registry {
 

@@ -1,11 +1,11 @@
-#include "services/registry/operations/evolution.h"
+#include "registry/operations/evolution.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "services/registry/compatibility/compatibility.h"
+#include "registry/compatibility/compatibility.h"
 
 namespace highwater::registry {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/registry/operations/parsing.h"
+#include "registry/operations/parsing.h"
 
 namespace highwater::registry {
 

@@ -8,7 +8,7 @@
 #include <tuple>
 #include <utility>
 
-#include "services/registry/operations/tags.h"
+#include "registry/operations/tags.h"
 
 namespace highwater::registry {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/registry/operations/metadata_keys.h"
+#include "registry/operations/metadata_keys.h"
 
 #include <openssl/evp.h>
 
 #include <memory>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
 #include "serde/protobuf/wire.h"
 
 namespace highwater::registry {

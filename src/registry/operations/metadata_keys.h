@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/registry/state/records.h"
+#include "common/foundation/base/result.h"
+#include "registry/state/records.h"
 
 namespace highwater::registry {
 

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <string>
 
-#include "services/registry/operations/configuration.h"
-#include "services/registry/operations/deletion.h"
-#include "services/registry/operations/metadata_keys.h"
-#include "services/registry/operations/test_registry.h"
+#include "registry/operations/configuration.h"
+#include "registry/operations/deletion.h"
+#include "registry/operations/metadata_keys.h"
+#include "registry/operations/test_registry.h"
 
 namespace highwater::registry {
 namespace {

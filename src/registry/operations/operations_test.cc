@@ -5,10 +5,10 @@
 #include <map>
 #include <random>
 
-#include "services/registry/operations/configuration.h"
-#include "services/registry/operations/deletion.h"
-#include "services/registry/operations/registration.h"
-#include "services/registry/operations/test_registry.h"
+#include "registry/operations/configuration.h"
+#include "registry/operations/deletion.h"
+#include "registry/operations/registration.h"
+#include "registry/operations/test_registry.h"
 
 namespace highwater::registry {
 namespace {

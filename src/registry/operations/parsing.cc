@@ -1,4 +1,4 @@
-#include "services/registry/operations/parsing.h"
+#include "registry/operations/parsing.h"
 
 #include <fmt/core.h>
 
@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/avro/schema.h"
 #include "serde/json_schema/value_key.h"
 #include "serde/protobuf/schema.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/state/state.h"
+#include "registry/state/state.h"
 
 namespace highwater::registry {
 

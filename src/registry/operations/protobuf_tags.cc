@@ -6,11 +6,11 @@
 #include <string_view>
 #include <utility>
 
+#include "registry/operations/tags.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/option_text.h"
 #include "serde/protobuf/printer.h"
 #include "serde/protobuf/syntax.h"
-#include "services/registry/operations/tags.h"
 
 namespace highwater::registry {
 namespace {

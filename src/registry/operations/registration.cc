@@ -1,4 +1,4 @@
-#include "services/registry/operations/registration.h"
+#include "registry/operations/registration.h"
 
 #include <fmt/format.h>
 
@@ -6,13 +6,13 @@
 #include <memory>
 #include <ranges>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "registry/operations/configuration.h"
+#include "registry/operations/evolution.h"
+#include "registry/state/contract.h"
 #include "serde/avro/schema.h"
 #include "serde/protobuf/syntax.h"
-#include "services/registry/operations/configuration.h"
-#include "services/registry/operations/evolution.h"
-#include "services/registry/state/contract.h"
 
 namespace highwater::registry {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/operations/change.h"
-#include "services/registry/operations/parsing.h"
-#include "services/registry/operations/tags.h"
+#include "registry/operations/change.h"
+#include "registry/operations/parsing.h"
+#include "registry/operations/tags.h"
 
 namespace highwater::registry {
 

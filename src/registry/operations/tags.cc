@@ -1,4 +1,4 @@
-#include "services/registry/operations/tags.h"
+#include "registry/operations/tags.h"
 
 #include <fmt/core.h>
 
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::registry {
 namespace {

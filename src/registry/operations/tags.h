@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "services/registry/state/schema.h"
+#include "registry/state/schema.h"
 
 namespace highwater::registry {
 

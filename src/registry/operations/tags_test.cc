@@ -1,9 +1,9 @@
-#include "services/registry/operations/tags.h"
+#include "registry/operations/tags.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
-#include "services/registry/operations/test_registry.h"
+#include "registry/operations/test_registry.h"
 
 namespace highwater::registry {
 namespace {

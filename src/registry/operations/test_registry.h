@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/registry/operations/registration.h"
+#include "registry/operations/registration.h"
 
 namespace highwater::registry {
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/registry/operations/associations.h"
-#include "services/registry/server/call.h"
+#include "common/foundation/base/try.h"
+#include "registry/operations/associations.h"
+#include "registry/server/call.h"
 
 namespace highwater::registry {
 namespace {

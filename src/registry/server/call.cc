@@ -1,13 +1,13 @@
-#include "services/registry/server/call.h"
+#include "registry/server/call.h"
 
 #include <fmt/core.h>
 
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/server/json_body.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/server/json_body.h"
 
 namespace highwater::registry {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/operations/registration.h"
-#include "services/registry/server/rights.h"
-#include "services/registry/server/store.h"
+#include "registry/operations/registration.h"
+#include "registry/server/rights.h"
+#include "registry/server/store.h"
 
 namespace highwater::registry {
 

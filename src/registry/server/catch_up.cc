@@ -1,4 +1,4 @@
-#include "services/registry/server/catch_up.h"
+#include "registry/server/catch_up.h"
 
 #include <chrono>
 #include <condition_variable>

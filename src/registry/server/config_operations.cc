@@ -1,9 +1,9 @@
 // /config, /mode and /contexts.
 #include <set>
 
-#include "services/registry/operations/configuration.h"
-#include "services/registry/operations/deletion.h"
-#include "services/registry/server/call.h"
+#include "registry/operations/configuration.h"
+#include "registry/operations/deletion.h"
+#include "registry/server/call.h"
 
 namespace highwater::registry {
 namespace {

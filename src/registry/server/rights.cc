@@ -1,8 +1,8 @@
-#include "services/registry/server/rights.h"
+#include "registry/server/rights.h"
 
-#include "services/frame/cluster_user.h"
-#include "services/frame/subject_topic.h"
-#include "services/registry/state/subject_name.h"
+#include "registry/state/subject_name.h"
+#include "service/host/cluster_user.h"
+#include "service/host/subject_topic.h"
 
 namespace highwater::registry {
 namespace {

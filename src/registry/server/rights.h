@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/frame/user.h"
-#include "services/registry/state/error.h"
+#include "registry/state/error.h"
+#include "service/host/user.h"
 
 namespace highwater::registry {
 

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/registry/operations/registration.h"
-#include "services/registry/server/call.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "registry/operations/registration.h"
+#include "registry/server/call.h"
 
 namespace highwater::registry {
 namespace {

@@ -1,9 +1,9 @@
-#include "services/registry/server/schema_scan.h"
+#include "registry/server/schema_scan.h"
 
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "services/registry/operations/parsing.h"
+#include "common/foundation/base/utf8.h"
+#include "registry/operations/parsing.h"
 
 namespace highwater::registry {
 namespace {

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "services/registry/server/store.h"
+#include "registry/server/store.h"
 
 namespace highwater::registry {
 

@@ -1,14 +1,14 @@
 // The Schema Registry as a service: its settings, its routes, and the steps that all requests share.
-#include "services/frame/service.h"
+#include "service/host/service.h"
 
 #include <array>
 #include <utility>
 
-#include "http/server/thread_pool.h"
-#include "http/server/usage.h"
-#include "io/linux/resource_limits.h"
-#include "services/registry/server/call.h"
-#include "services/registry/server/schema_scan.h"
+#include "common/http/server/thread_pool.h"
+#include "common/http/server/usage.h"
+#include "common/io/linux/resource_limits.h"
+#include "registry/server/call.h"
+#include "registry/server/schema_scan.h"
 
 namespace highwater::registry {
 namespace {

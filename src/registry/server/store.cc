@@ -1,4 +1,4 @@
-#include "services/registry/server/store.h"
+#include "registry/server/store.h"
 
 #include <algorithm>
 #include <chrono>
@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/secrets.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::registry {
 namespace {

@@ -15,11 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/metrics/text_writer.h"
-#include "services/registry/operations/change.h"
-#include "services/registry/operations/metadata_keys.h"
-#include "services/registry/server/catch_up.h"
-#include "services/topic_log/topic_log.h"
+#include "common/foundation/metrics/text_writer.h"
+#include "registry/operations/change.h"
+#include "registry/operations/metadata_keys.h"
+#include "registry/server/catch_up.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::registry {
 

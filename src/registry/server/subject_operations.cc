@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "services/registry/operations/deletion.h"
-#include "services/registry/operations/registration.h"
-#include "services/registry/server/call.h"
+#include "common/foundation/base/try.h"
+#include "registry/operations/deletion.h"
+#include "registry/operations/registration.h"
+#include "registry/server/call.h"
 
 namespace highwater::registry {
 namespace {

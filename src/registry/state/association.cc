@@ -1,6 +1,6 @@
-#include "services/registry/state/association.h"
+#include "registry/state/association.h"
 
-#include "services/registry/state/subject_name.h"
+#include "registry/state/subject_name.h"
 
 namespace highwater::registry {
 

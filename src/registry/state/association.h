@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::registry {
 

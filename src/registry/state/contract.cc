@@ -1,4 +1,4 @@
-#include "services/registry/state/contract.h"
+#include "registry/state/contract.h"
 
 #include <fmt/core.h>
 

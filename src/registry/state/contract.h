@@ -2,8 +2,8 @@
 // Both are kept in a canonical form, so that equal contents have equal text. Null means none.
 #pragma once
 
-#include "foundation/json/json.h"
-#include "services/registry/state/error.h"
+#include "common/foundation/json/json.h"
+#include "registry/state/error.h"
 
 namespace highwater::registry {
 

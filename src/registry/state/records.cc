@@ -1,6 +1,6 @@
-#include "services/registry/state/records.h"
+#include "registry/state/records.h"
 
-#include "services/registry/state/subject_name.h"
+#include "registry/state/subject_name.h"
 
 namespace highwater::registry {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/state/association.h"
-#include "services/registry/state/schema.h"
+#include "registry/state/association.h"
+#include "registry/state/schema.h"
 
 namespace highwater::registry {
 

@@ -1,4 +1,4 @@
-#include "services/registry/state/schema.h"
+#include "registry/state/schema.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/whole_number.h"
-#include "services/registry/state/contract.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/whole_number.h"
+#include "registry/state/contract.h"
 
 namespace highwater::registry {
 namespace {

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/registry/state/error.h"
+#include "common/foundation/json/json.h"
+#include "registry/state/error.h"
 
 namespace highwater::registry {
 

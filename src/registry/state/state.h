@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/registry/state/records.h"
-#include "services/registry/state/subject_name.h"
+#include "registry/state/records.h"
+#include "registry/state/subject_name.h"
 
 namespace highwater::registry {
 

@@ -5,7 +5,7 @@
 #include <array>
 #include <iterator>
 
-#include "services/registry/state/state.h"
+#include "registry/state/state.h"
 
 namespace highwater::registry {
 namespace {

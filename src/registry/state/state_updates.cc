@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <memory>
 
-#include "foundation/crypto/base64.h"
-#include "services/registry/state/contract.h"
-#include "services/registry/state/state.h"
+#include "common/foundation/crypto/base64.h"
+#include "registry/state/contract.h"
+#include "registry/state/state.h"
 
 namespace highwater::registry {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/registry/state/subject_name.h"
+#include "registry/state/subject_name.h"
 
 #include <fmt/core.h>
 

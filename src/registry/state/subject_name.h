@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/registry/state/error.h"
+#include "registry/state/error.h"
 
 namespace highwater::registry {
 

@@ -1,4 +1,4 @@
-#include "services/rest/splitter/json_splitter.h"
+#include "rest/splitter/json_splitter.h"
 
 #include <algorithm>
 

@@ -1,11 +1,11 @@
-#include "services/rest/splitter/json_splitter.h"
+#include "rest/splitter/json_splitter.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::rest {
 namespace {

@@ -1,6 +1,6 @@
 #include "serde/avro/binary.h"
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde::avro {

@@ -7,7 +7,7 @@
 
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/avro/binary.h"
 
 namespace highwater::serde::avro {

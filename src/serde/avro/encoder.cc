@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/avro/binary.h"
 #include "serde/avro/conventions.h"
 #include "serde/plain/conversion.h"

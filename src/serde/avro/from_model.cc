@@ -4,7 +4,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/avro/binary.h"
 #include "serde/avro/conventions.h"
 #include "serde/plain/avro_logical_type.h"

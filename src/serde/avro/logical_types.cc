@@ -3,7 +3,7 @@
 #include <cmath>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/avro/conventions.h"
 
 namespace highwater::serde::avro {

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/avro/conventions.h"
 #include "serde/avro/defaults.h"
 #include "serde/avro/logical_types.h"

@@ -1,7 +1,7 @@
 // An input is read as a binary record and as JSON. What decodes must encode to bytes that decode to the same.
 #include <string>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/avro/resolution.h"
 #include "serde/avro/test_schemas.h"
 #include "tests/fuzz/target.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::serde::avro {
 

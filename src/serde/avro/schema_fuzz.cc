@@ -1,7 +1,7 @@
 // An input is a schema text. What parses must print to a text that parses to the same, and must read its own data.
 #include <string>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/avro/resolution.h"
 #include "serde/avro/test_schemas.h"
 #include "tests/fuzz/target.h"

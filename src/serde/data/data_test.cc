@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::serde {
 namespace {

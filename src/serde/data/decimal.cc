@@ -8,7 +8,7 @@
 #include <limits>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::serde {
 namespace {

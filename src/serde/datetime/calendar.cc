@@ -1,4 +1,4 @@
-#include "services/datetime/calendar.h"
+#include "serde/datetime/calendar.h"
 
 #include <absl/time/civil_time.h>
 #include <fmt/core.h>
@@ -6,8 +6,8 @@
 #include <chrono>
 #include <cstdlib>
 
-#include "foundation/base/whole_number.h"
-#include "services/datetime/time_zone.h"
+#include "common/foundation/base/whole_number.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::datetime {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/datetime/date_pattern.h"
+#include "serde/datetime/date_pattern.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <cstdlib>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "services/datetime/calendar.h"
-#include "services/datetime/pattern_fields.h"
+#include "common/foundation/base/utf8.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/pattern_fields.h"
 
 namespace highwater::datetime {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/datetime/time_zone.h"
+#include "common/foundation/base/result.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::datetime {
 

@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "services/datetime/calendar.h"
-#include "services/datetime/date_pattern.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::datetime {
 namespace {

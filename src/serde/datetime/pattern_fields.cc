@@ -1,9 +1,9 @@
-#include "services/datetime/pattern_fields.h"
+#include "serde/datetime/pattern_fields.h"
 
 #include <array>
 #include <span>
 
-#include "services/datetime/calendar.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::datetime {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "services/datetime/date_pattern.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::datetime {
 

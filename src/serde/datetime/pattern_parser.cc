@@ -5,10 +5,10 @@
 #include <cstdlib>
 #include <span>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/datetime/calendar.h"
-#include "services/datetime/pattern_fields.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/pattern_fields.h"
 
 namespace highwater::datetime {
 namespace {

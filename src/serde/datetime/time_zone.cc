@@ -1,4 +1,4 @@
-#include "services/datetime/time_zone.h"
+#include "serde/datetime/time_zone.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/time/time.h>
@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/system_files.h"
-#include "foundation/base/utf8.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/system_files.h"
+#include "common/foundation/base/utf8.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::datetime {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::datetime {
 

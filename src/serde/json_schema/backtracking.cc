@@ -8,7 +8,7 @@
 #include <charconv>
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde::json_schema {

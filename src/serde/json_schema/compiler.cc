@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/json_schema/compiled.h"
 #include "serde/json_schema/keywords.h"
 #include "serde/json_schema/uri.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/json_schema/pattern_syntax.h"
 
 namespace highwater::serde::json_schema {

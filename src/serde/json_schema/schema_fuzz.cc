@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/json_schema/schema.h"
 #include "tests/fuzz/target.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/json_schema/model.h"
 #include "serde/plain/conversion.h"
 

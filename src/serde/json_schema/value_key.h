@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::serde::json_schema {
 

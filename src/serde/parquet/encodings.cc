@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/compressor.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/compressor.h"
 #include "serde/parquet/thrift.h"
 
 namespace highwater::serde::parquet {

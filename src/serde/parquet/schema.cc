@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde::parquet {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/parquet/encodings.h"
 #include "serde/plain/conversion.h"
 

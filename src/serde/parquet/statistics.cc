@@ -4,7 +4,7 @@
 #include <compare>
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/parquet/encodings.h"
 
 namespace highwater::serde::parquet {

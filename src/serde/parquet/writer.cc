@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/parquet/column_chunk.h"
 
 namespace highwater::serde::parquet {

@@ -7,8 +7,8 @@
 #include <bit>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/parquet_reader/page_codecs.h"
 #include "serde/parquet_reader/thrift_reader.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::parquet_reader {
 namespace {

@@ -10,7 +10,7 @@
 #include <span>
 #include <utility>
 
-#include "foundation/compress/decompressor.h"
+#include "common/foundation/compress/decompressor.h"
 #include "serde/parquet_reader/cursor.h"
 
 namespace highwater::parquet_reader {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde {

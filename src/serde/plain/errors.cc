@@ -1,6 +1,6 @@
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde {

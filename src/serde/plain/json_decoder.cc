@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/json/surrogates.h"
+#include "common/foundation/json/surrogates.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/plain/json_scalars.h"

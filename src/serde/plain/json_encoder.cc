@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde {

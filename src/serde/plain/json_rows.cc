@@ -8,8 +8,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/json_scalars.h"
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde {

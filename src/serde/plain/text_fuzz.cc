@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/plain/json_rows.h"
 #include "tests/fuzz/target.h"
 

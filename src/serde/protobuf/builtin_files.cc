@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 #include "serde/protobuf/later_declarations.h"
 
 namespace highwater::serde::protobuf {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/protobuf/codec.h"

@@ -2,8 +2,8 @@
 // encodes to bytes that decode to the same value. A file that parses has a canonical text that parses to itself.
 #include <string>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/protobuf/schema.h"
 #include "serde/protobuf/test_schemas.h"
 #include "tests/fuzz/target.h"

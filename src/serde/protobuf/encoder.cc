@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/protobuf/codec.h"

@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/protobuf/wire.h"
 
 namespace highwater::serde::protobuf {

@@ -6,8 +6,8 @@
 #include <set>
 #include <vector>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/plain/conversion.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/model.h"

@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde::protobuf {

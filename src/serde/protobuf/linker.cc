@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/features.h"
 

@@ -14,7 +14,7 @@
 #include <memory>
 #include <optional>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/protobuf/stable_order.h"
 
 namespace highwater::serde::protobuf {

@@ -8,10 +8,10 @@
 #include <type_traits>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/codec.h"

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::serde::protobuf {
 namespace {

@@ -9,9 +9,9 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/protobuf/source_text.h"
 
 namespace highwater::serde::protobuf {

@@ -4,7 +4,7 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/plain/conversion.h"
 #include "serde/protobuf/known_types.h"
 #include "serde/protobuf/model.h"

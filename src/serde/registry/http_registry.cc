@@ -7,9 +7,9 @@
 #include <functional>
 #include <mutex>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
-#include "http/url.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "common/http/url.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/references.h"
 #include "serde/registry/stored_schema.h"

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string_view>
 
-#include "http/client/client.h"
+#include "common/http/client/client.h"
 
 namespace highwater::serde {
 

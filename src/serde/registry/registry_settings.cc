@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <array>
 
-#include "auth/bearer/bearer_login.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/http_registry.h"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 #include "serde/registry/errors.h"
 
 namespace highwater::serde {

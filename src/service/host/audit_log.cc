@@ -1,11 +1,11 @@
-#include "services/frame/audit_log.h"
+#include "service/host/audit_log.h"
 
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
-#include "http/server/usage.h"
-#include "services/frame/cluster_user.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
+#include "common/http/server/usage.h"
+#include "service/host/cluster_user.h"
 
 namespace highwater::services {
 namespace {

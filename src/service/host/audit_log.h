@@ -2,7 +2,7 @@
 // Thread-safe.
 #pragma once
 
-#include "services/frame/service.h"
+#include "service/host/service.h"
 
 namespace highwater::services {
 

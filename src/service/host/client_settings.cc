@@ -1,12 +1,12 @@
-#include "services/frame/client_settings.h"
+#include "service/host/client_settings.h"
 
 #include <algorithm>
 
-#include "auth/bearer/bearer_login.h"
-#include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
-#include "foundation/crypto/base64.h"
-#include "machines/sasl/jaas.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/machines/sasl/jaas.h"
 
 namespace highwater::services {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <span>
 
-#include "http/client/client.h"
-#include "services/frame/settings.h"
+#include "common/http/client/client.h"
+#include "service/host/settings.h"
 
 namespace highwater::services {
 

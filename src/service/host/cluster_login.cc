@@ -1,13 +1,13 @@
-#include "services/frame/cluster_login.h"
+#include "service/host/cluster_login.h"
 
 #include <algorithm>
 #include <deque>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "machines/sasl/ldap.h"
-#include "protocol/api/error_code.h"
-#include "services/frame/password_guard.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/sasl/ldap.h"
+#include "common/protocol/api/error_code.h"
+#include "service/host/password_guard.h"
 
 namespace highwater::services {
 namespace {

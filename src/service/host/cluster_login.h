@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "http/server/thread_pool.h"
-#include "services/frame/cluster_user.h"
-#include "services/frame/credentials.h"
+#include "common/http/server/thread_pool.h"
+#include "service/host/cluster_user.h"
+#include "service/host/credentials.h"
 
 namespace highwater::services {
 

@@ -1,4 +1,4 @@
-#include "services/frame/cluster_probe.h"
+#include "service/host/cluster_probe.h"
 
 #include <algorithm>
 
@@ -7,16 +7,16 @@
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
-#include "foundation/base/try.h"
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/create_delegation_token_request.h"
-#include "protocol/messages/create_delegation_token_response.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "protocol/messages/describe_groups_request.h"
-#include "protocol/messages/describe_groups_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/create_delegation_token_request.h"
+#include "common/protocol/messages/create_delegation_token_response.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
+#include "common/protocol/messages/describe_groups_request.h"
+#include "common/protocol/messages/describe_groups_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
 
 namespace highwater::services {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/frame/cluster_user.h"
+#include "service/host/cluster_user.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <mutex>
 
-#include "foundation/base/utf8.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::services {
 namespace {

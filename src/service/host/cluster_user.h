@@ -1,9 +1,9 @@
 // The implementations of User.
 #pragma once
 
-#include "foundation/base/time.h"
-#include "services/frame/cluster_probe.h"
-#include "services/frame/user.h"
+#include "common/foundation/base/time.h"
+#include "service/host/cluster_probe.h"
+#include "service/host/user.h"
 
 namespace highwater::services {
 

@@ -1,14 +1,14 @@
-#include "services/frame/credentials.h"
+#include "service/host/credentials.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
-#include "http/message.h"
-#include "machines/sasl/oauthbearer.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "common/http/message.h"
+#include "common/machines/sasl/oauthbearer.h"
 
 namespace highwater::services {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/frame/listener_settings.h"
+#include "service/host/listener_settings.h"
 
 #include <algorithm>
 
-#include "io/linux/resource_limits.h"
-#include "io/tls/stores.h"
-#include "services/frame/client_settings.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/io/tls/stores.h"
+#include "service/host/client_settings.h"
 
 namespace highwater::services {
 namespace {

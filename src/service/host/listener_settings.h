@@ -2,10 +2,10 @@
 // recorded in the Settings.
 #pragma once
 
-#include "foundation/base/log.h"
-#include "http/url.h"
-#include "io/tls/context.h"
-#include "services/frame/service.h"
+#include "common/foundation/base/log.h"
+#include "common/http/url.h"
+#include "common/io/tls/context.h"
+#include "service/host/service.h"
 
 namespace highwater::services {
 

@@ -1,14 +1,14 @@
-#include "services/frame/login.h"
+#include "service/host/login.h"
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "http/server/thread_pool.h"
-#include "io/linux/clock.h"
-#include "services/frame/client_settings.h"
-#include "services/frame/password_guard.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/server/thread_pool.h"
+#include "common/io/linux/clock.h"
+#include "service/host/client_settings.h"
+#include "service/host/password_guard.h"
 
 namespace highwater::services {
 namespace {

@@ -7,10 +7,10 @@
 #include <mutex>
 #include <set>
 
-#include "http/server/options.h"
-#include "services/frame/audit_log.h"
-#include "services/frame/cluster_login.h"
-#include "services/frame/password_file.h"
+#include "common/http/server/options.h"
+#include "service/host/audit_log.h"
+#include "service/host/cluster_login.h"
+#include "service/host/password_file.h"
 
 namespace highwater::services {
 

@@ -1,8 +1,8 @@
-#include "services/frame/owner_accounts.h"
+#include "service/host/owner_accounts.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::services {
 namespace {

@@ -9,9 +9,9 @@
 #include <set>
 #include <string>
 
-#include "services/frame/cluster_probe.h"
-#include "services/frame/owner_grants.h"
-#include "services/frame/service.h"
+#include "service/host/cluster_probe.h"
+#include "service/host/owner_grants.h"
+#include "service/host/service.h"
 
 namespace highwater::services {
 

@@ -1,4 +1,4 @@
-#include "services/frame/owner_grants.h"
+#include "service/host/owner_grants.h"
 
 #include <utility>
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/frame/user.h"
+#include "common/foundation/json/json.h"
+#include "service/host/user.h"
 
 namespace highwater::services {
 

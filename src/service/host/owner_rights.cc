@@ -1,18 +1,18 @@
-#include "services/frame/owner_rights.h"
+#include "service/host/owner_rights.h"
 
 #include <algorithm>
 #include <mutex>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "io/linux/clock.h"
-#include "machines/access/acl_decision.h"
-#include "machines/access/groups.h"
-#include "protocol/api/error_code.h"
-#include "services/frame/cluster_user.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/clock.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/machines/access/groups.h"
+#include "common/protocol/api/error_code.h"
+#include "service/host/cluster_user.h"
 
 namespace highwater::services {
 namespace {

@@ -10,7 +10,7 @@
 #include <span>
 #include <string>
 
-#include "services/frame/owner_accounts.h"
+#include "service/host/owner_accounts.h"
 
 namespace highwater::services {
 

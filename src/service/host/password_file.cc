@@ -1,4 +1,4 @@
-#include "services/frame/password_file.h"
+#include "service/host/password_file.h"
 
 #include <crypt.h>
 #include <openssl/evp.h>
@@ -8,14 +8,14 @@
 #include <charconv>
 #include <memory>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/secrets.h"
-#include "http/message.h"
-#include "io/linux/identity/local_sources.h"
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/text.h"
-#include "services/frame/client_settings.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/message.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/text.h"
+#include "service/host/client_settings.h"
 
 namespace highwater::services {
 namespace {

@@ -7,8 +7,8 @@
 #include <map>
 #include <mutex>
 
-#include "foundation/base/log.h"
-#include "services/frame/settings.h"
+#include "common/foundation/base/log.h"
+#include "service/host/settings.h"
 
 namespace highwater::services {
 

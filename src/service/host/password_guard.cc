@@ -1,10 +1,10 @@
-#include "services/frame/password_guard.h"
+#include "service/host/password_guard.h"
 
 #include <utility>
 
-#include "auth/client/renewable_login.h"
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
+#include "common/auth/client/renewable_login.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::services {
 namespace {

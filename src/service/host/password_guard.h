@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
-#include "http/server/thread_pool.h"
-#include "link/sasl_login.h"
+#include "common/http/server/thread_pool.h"
+#include "common/link/sasl_login.h"
 
 namespace highwater::services {
 

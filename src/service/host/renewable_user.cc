@@ -1,11 +1,11 @@
-#include "services/frame/renewable_user.h"
+#include "service/host/renewable_user.h"
 
 #include <utility>
 
-#include "auth/client/renewable_login.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
+#include "common/auth/client/renewable_login.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::services {
 namespace {

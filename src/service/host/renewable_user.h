@@ -5,7 +5,7 @@
 #include <memory>
 #include <mutex>
 
-#include "services/frame/user.h"
+#include "service/host/user.h"
 
 namespace highwater::auth {
 class RenewableLogin;

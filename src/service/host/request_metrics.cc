@@ -1,4 +1,4 @@
-#include "services/frame/request_metrics.h"
+#include "service/host/request_metrics.h"
 
 namespace highwater::services {
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <mutex>
 
-#include "foundation/metrics/text_writer.h"
-#include "http/server/router.h"
+#include "common/foundation/metrics/text_writer.h"
+#include "common/http/server/router.h"
 
 namespace highwater::services {
 

@@ -17,12 +17,12 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/metrics/text_writer.h"
-#include "http/client/client.h"
-#include "http/server/server.h"
-#include "services/frame/settings.h"
-#include "services/frame/user.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/metrics/text_writer.h"
+#include "common/http/client/client.h"
+#include "common/http/server/server.h"
+#include "service/host/settings.h"
+#include "service/host/user.h"
 
 namespace highwater::services {
 

@@ -1,18 +1,18 @@
-#include "services/frame/service_host.h"
+#include "service/host/service_host.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "auth/providers/config_providers.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/metrics/process.h"
-#include "http/server/usage.h"
-#include "services/frame/client_settings.h"
-#include "services/frame/listener_settings.h"
-#include "services/frame/login.h"
-#include "services/frame/request_metrics.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/metrics/process.h"
+#include "common/http/server/usage.h"
+#include "service/host/client_settings.h"
+#include "service/host/listener_settings.h"
+#include "service/host/login.h"
+#include "service/host/request_metrics.h"
 
 namespace highwater::services {
 namespace {

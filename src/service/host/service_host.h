@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "services/frame/service.h"
+#include "service/host/service.h"
 
 namespace highwater::services {
 

@@ -1,13 +1,13 @@
-#include "services/frame/settings.h"
+#include "service/host/settings.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "io/tls/settings.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "common/io/tls/settings.h"
 
 namespace highwater::services {
 namespace {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::services {
 

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "http/server/request.h"
-#include "protocol/api/acl.h"
+#include "common/foundation/base/result.h"
+#include "common/http/server/request.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::services {
 

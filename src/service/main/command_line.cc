@@ -1,15 +1,15 @@
-#include "services/main/command_line.h"
+#include "service/main/command_line.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "auth/providers/references.h"
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/utf8.h"
-#include "program/text_file.h"
-#include "services/frame/service.h"
+#include "common/auth/providers/references.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/utf8.h"
+#include "common/program/text_file.h"
+#include "service/host/service.h"
 
 namespace highwater::services {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "program/daemon/log_writer.h"
+#include "common/foundation/base/properties.h"
+#include "common/program/daemon/log_writer.h"
 
 namespace highwater::services {
 

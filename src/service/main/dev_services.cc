@@ -1,15 +1,15 @@
-#include "services/main/dev_services.h"
+#include "service/main/dev_services.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "auth/providers/references.h"
-#include "http/url.h"
-#include "io/tls/settings.h"
-#include "program/launcher/port_reservation.h"
-#include "program/text_file.h"
-#include "services/main/service_process.h"
+#include "common/auth/providers/references.h"
+#include "common/http/url.h"
+#include "common/io/tls/settings.h"
+#include "common/program/launcher/port_reservation.h"
+#include "common/program/text_file.h"
+#include "service/main/service_process.h"
 
 namespace highwater::services {
 namespace {

@@ -2,8 +2,8 @@
 // overrides (node/process/dev_services.cc).
 #pragma once
 
-#include "services/main/command_line.h"
-#include "services/main/verbs.h"
+#include "service/main/command_line.h"
+#include "service/main/verbs.h"
 
 namespace highwater::services {
 

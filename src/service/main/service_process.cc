@@ -1,10 +1,10 @@
-#include "services/main/service_process.h"
+#include "service/main/service_process.h"
 
 #include <chrono>
 #include <cstdio>
 
-#include "foundation/base/utf8.h"
-#include "program/daemon/descriptor_limit.h"
+#include "common/foundation/base/utf8.h"
+#include "common/program/daemon/descriptor_limit.h"
 
 namespace highwater::services {
 namespace {

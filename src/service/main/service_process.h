@@ -4,10 +4,10 @@
 #include <atomic>
 #include <list>
 
-#include "program/daemon/log_writer.h"
-#include "program/daemon/signals.h"
-#include "program/daemon/supervisor.h"
-#include "services/frame/service_host.h"
+#include "common/program/daemon/log_writer.h"
+#include "common/program/daemon/signals.h"
+#include "common/program/daemon/supervisor.h"
+#include "service/host/service_host.h"
 
 namespace highwater::services {
 

@@ -1,4 +1,4 @@
-#include "services/main/verbs.h"
+#include "service/main/verbs.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -11,13 +11,13 @@
 #include <cstring>
 #include <exception>
 
-#include "io/linux/paths.h"
-#include "program/daemon/crash_report.h"
-#include "program/daemon/orphans.h"
-#include "program/daemon/version.h"
-#include "program/launcher/service_verbs.h"
-#include "services/main/dev_services.h"
-#include "services/main/service_process.h"
+#include "common/io/linux/paths.h"
+#include "common/program/daemon/crash_report.h"
+#include "common/program/daemon/orphans.h"
+#include "common/program/daemon/version.h"
+#include "common/program/launcher/service_verbs.h"
+#include "service/main/dev_services.h"
+#include "service/main/service_process.h"
 
 namespace highwater::services {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/registry_access/registry_access.h"
+#include "service/registry_access/registry_access.h"
 
 #include <fmt/core.h>
 
@@ -7,12 +7,12 @@
 #include <map>
 #include <mutex>
 
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/subject_index.h"
-#include "services/frame/cluster_user.h"
-#include "services/frame/subject_topic.h"
+#include "service/host/cluster_user.h"
+#include "service/host/subject_topic.h"
 
 namespace highwater::services {
 

@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "services/frame/user.h"
+#include "service/host/user.h"
 
 namespace highwater::services {
 

@@ -1,4 +1,4 @@
-#include "services/topic_log/follower.h"
+#include "service/topic_log/follower.h"
 
 #include <fmt/format.h>
 
@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "protocol/api/error_code.h"
-#include "services/topic_log/topic_setup.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/error_code.h"
+#include "service/topic_log/topic_setup.h"
 
 namespace highwater::services {
 namespace {

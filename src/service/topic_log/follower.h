@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
-#include "machines/supervisor/supervisor.h"
-#include "services/topic_log/replay_progress.h"
-#include "services/topic_log/topic_log.h"
+#include "common/machines/supervisor/supervisor.h"
+#include "service/topic_log/replay_progress.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::services {
 

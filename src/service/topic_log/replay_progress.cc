@@ -1,4 +1,4 @@
-#include "services/topic_log/replay_progress.h"
+#include "service/topic_log/replay_progress.h"
 
 #include <algorithm>
 #include <utility>

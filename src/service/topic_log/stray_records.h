@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::services {
 

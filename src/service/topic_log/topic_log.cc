@@ -1,4 +1,4 @@
-#include "services/topic_log/topic_log.h"
+#include "service/topic_log/topic_log.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/topic_log/follower.h"
-#include "services/topic_log/topic_setup.h"
+#include "common/foundation/base/try.h"
+#include "service/topic_log/follower.h"
+#include "service/topic_log/topic_setup.h"
 
 namespace highwater::services {
 namespace {

@@ -12,8 +12,8 @@
 #include <span>
 #include <string>
 
-#include "foundation/base/log.h"
-#include "services/topic_log/write_protocol.h"
+#include "common/foundation/base/log.h"
+#include "service/topic_log/write_protocol.h"
 
 namespace highwater::services {
 

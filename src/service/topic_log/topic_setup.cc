@@ -1,10 +1,10 @@
-#include "services/topic_log/topic_setup.h"
+#include "service/topic_log/topic_setup.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::services {
 namespace {

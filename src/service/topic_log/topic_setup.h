@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "services/topic_log/topic_log.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::services {
 

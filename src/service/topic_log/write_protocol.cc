@@ -1,9 +1,9 @@
-#include "services/topic_log/write_protocol.h"
+#include "service/topic_log/write_protocol.h"
 
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::services {
 

@@ -1,6 +1,6 @@
 // Several writers append to one topic in virtual time, under lost and late requests, expiring transactions, crashes
 // and a recreated topic. Each record holds the number of records that its writer had replayed.
-#include "services/topic_log/write_protocol.h"
+#include "service/topic_log/write_protocol.h"
 
 #include <doctest/doctest.h>
 
@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "services/topic_log/replay_progress.h"
+#include "common/foundation/base/random.h"
+#include "service/topic_log/replay_progress.h"
 
 namespace highwater::services {
 namespace {

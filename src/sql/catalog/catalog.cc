@@ -1,6 +1,6 @@
-#include "services/sql/catalog/catalog.h"
+#include "sql/catalog/catalog.h"
 
-#include "foundation/base/nearest_word.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::sql {
 

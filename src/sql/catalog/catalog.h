@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/catalog/source.h"
-#include "services/sql/expression/defined_function.h"
+#include "sql/catalog/source.h"
+#include "sql/expression/defined_function.h"
 
 namespace highwater::sql {
 

@@ -1,10 +1,10 @@
-#include "services/sql/catalog/source.h"
+#include "sql/catalog/source.h"
 
 #include <algorithm>
 #include <array>
 
-#include "services/sql/catalog/catalog.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/catalog/catalog.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/sql/syntax/statement.h"
-#include "services/sql/types/type.h"
+#include "common/foundation/json/json.h"
+#include "sql/syntax/statement.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

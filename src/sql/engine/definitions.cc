@@ -1,13 +1,13 @@
-#include "services/sql/engine/definitions.h"
+#include "sql/engine/definitions.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <limits>
 
-#include "services/sql/engine/source_rules.h"
-#include "services/sql/engine/with_clause.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/engine/source_rules.h"
+#include "sql/engine/with_clause.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

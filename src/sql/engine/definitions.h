@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "services/sql/engine/engine.h"
+#include "sql/engine/engine.h"
 
 namespace highwater::sql {
 

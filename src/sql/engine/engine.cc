@@ -1,19 +1,19 @@
-#include "services/sql/engine/engine.h"
+#include "sql/engine/engine.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/engine/definitions.h"
-#include "services/sql/engine/function_definition.h"
-#include "services/sql/engine/source_rules.h"
-#include "services/sql/engine/with_clause.h"
-#include "services/sql/execution/topology.h"
-#include "services/sql/plan/row_order.h"
-#include "services/sql/plan/shared_topics.h"
-#include "services/sql/syntax/parser.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/engine/definitions.h"
+#include "sql/engine/function_definition.h"
+#include "sql/engine/source_rules.h"
+#include "sql/engine/with_clause.h"
+#include "sql/execution/topology.h"
+#include "sql/plan/row_order.h"
+#include "sql/plan/shared_topics.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

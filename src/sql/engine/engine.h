@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/engine/environment.h"
-#include "services/sql/plan/plan.h"
+#include "sql/engine/environment.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

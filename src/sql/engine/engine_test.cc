@@ -1,11 +1,11 @@
-#include "services/sql/engine/engine.h"
+#include "sql/engine/engine.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
 #include <ostream>
 
-#include "services/sql/syntax/parser.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "services/sql/formats/schemas.h"
+#include "sql/formats/schemas.h"
 
 namespace highwater::sql {
 

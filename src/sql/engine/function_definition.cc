@@ -1,12 +1,12 @@
-#include "services/sql/engine/function_definition.h"
+#include "sql/engine/function_definition.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/crypto/secrets.h"
-#include "services/sql/expression/binder.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/foundation/crypto/secrets.h"
+#include "sql/expression/binder.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

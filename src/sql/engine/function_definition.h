@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/sql/catalog/catalog.h"
+#include "sql/catalog/catalog.h"
 
 namespace highwater::sql {
 

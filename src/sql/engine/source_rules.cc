@@ -1,11 +1,11 @@
-#include "services/sql/engine/source_rules.h"
+#include "sql/engine/source_rules.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/sql/execution/source_reader.h"
-#include "services/sql/formats/schemas.h"
+#include "sql/execution/source_reader.h"
+#include "sql/formats/schemas.h"
 
 namespace highwater::sql {
 namespace {

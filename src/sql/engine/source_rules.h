@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "services/sql/plan/plan.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

@@ -1,11 +1,11 @@
-#include "services/sql/engine/with_clause.h"
+#include "sql/engine/with_clause.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/catalog/catalog.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/catalog/catalog.h"
 
 namespace highwater::sql {
 namespace {

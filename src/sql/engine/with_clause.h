@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "services/sql/syntax/statement.h"
+#include "sql/syntax/statement.h"
 
 namespace highwater::sql {
 

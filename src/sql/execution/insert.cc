@@ -1,11 +1,11 @@
-#include "services/sql/execution/insert.h"
+#include "sql/execution/insert.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "services/sql/expression/binder.h"
+#include "sql/expression/binder.h"
 
 namespace highwater::sql {
 namespace {

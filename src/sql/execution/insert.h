@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/catalog/catalog.h"
-#include "services/sql/formats/topic_format.h"
+#include "sql/catalog/catalog.h"
+#include "sql/formats/topic_format.h"
 
 namespace highwater::sql {
 

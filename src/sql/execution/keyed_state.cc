@@ -1,4 +1,4 @@
-#include "services/sql/execution/keyed_state.h"
+#include "sql/execution/keyed_state.h"
 
 #include <xxhash.h>
 
@@ -8,7 +8,7 @@
 #include <cmath>
 #include <limits>
 
-#include "services/sql/formats/internal_format.h"
+#include "sql/formats/internal_format.h"
 
 namespace highwater::sql {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "services/sql/formats/row.h"
-#include "services/sql/plan/relational_steps.h"
+#include "sql/formats/row.h"
+#include "sql/plan/relational_steps.h"
 
 namespace highwater::sql {
 

@@ -1,9 +1,9 @@
-#include "services/sql/execution/pass_through.h"
+#include "sql/execution/pass_through.h"
 
 #include <algorithm>
 #include <set>
 
-#include "services/sql/plan/name_scope.h"
+#include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "services/sql/formats/passing_codec.h"
-#include "services/sql/plan/plan.h"
+#include "sql/formats/passing_codec.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

@@ -1,9 +1,9 @@
-#include "services/sql/execution/processing_log.h"
+#include "sql/execution/processing_log.h"
 
 #include <fmt/core.h>
 
-#include "foundation/crypto/base64.h"
-#include "services/sql/syntax/expression.h"
+#include "common/foundation/crypto/base64.h"
+#include "sql/syntax/expression.h"
 
 namespace highwater::sql {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::sql {
 

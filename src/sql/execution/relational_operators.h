@@ -11,9 +11,9 @@
 #include <string>
 #include <utility>
 
-#include "services/sql/execution/processing_log.h"
-#include "services/sql/formats/row.h"
-#include "services/sql/plan/plan.h"
+#include "sql/execution/processing_log.h"
+#include "sql/formats/row.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

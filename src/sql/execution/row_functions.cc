@@ -1,9 +1,9 @@
-#include "services/sql/execution/row_functions.h"
+#include "sql/execution/row_functions.h"
 
 #include <algorithm>
 #include <array>
 
-#include "services/sql/formats/internal_format.h"
+#include "sql/formats/internal_format.h"
 
 namespace highwater::sql {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <cstddef>
 
-#include "services/sql/execution/processing_log.h"
-#include "services/sql/formats/row.h"
-#include "services/sql/plan/plan.h"
+#include "sql/execution/processing_log.h"
+#include "sql/formats/row.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <array>
 
-#include "services/sql/execution/keyed_state.h"
-#include "services/sql/execution/relational_operators.h"
-#include "services/sql/execution/row_functions.h"
-#include "services/sql/formats/internal_format.h"
+#include "sql/execution/keyed_state.h"
+#include "sql/execution/relational_operators.h"
+#include "sql/execution/row_functions.h"
+#include "sql/formats/internal_format.h"
 
 namespace highwater::sql {
 namespace {

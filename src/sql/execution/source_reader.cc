@@ -1,12 +1,12 @@
-#include "services/sql/execution/source_reader.h"
+#include "sql/execution/source_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "services/datetime/date_pattern.h"
-#include "services/sql/catalog/catalog.h"
+#include "serde/datetime/date_pattern.h"
+#include "sql/catalog/catalog.h"
 
 namespace highwater::sql {
 namespace {

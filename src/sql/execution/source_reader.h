@@ -1,8 +1,8 @@
 // Builds rows from the parts of a source's records: key, value, headers, timestamp, position and window.
 #pragma once
 
-#include "services/sql/catalog/source.h"
-#include "services/sql/formats/row.h"
+#include "sql/catalog/source.h"
+#include "sql/formats/row.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/execution/topology.h"
+#include "sql/execution/topology.h"
 
 #include <fmt/core.h>
 
@@ -7,13 +7,13 @@
 #include <functional>
 #include <map>
 
-#include "services/sql/execution/pass_through.h"
-#include "services/sql/execution/relational_operators.h"
-#include "services/sql/execution/row_functions.h"
-#include "services/sql/execution/source_reader.h"
-#include "services/sql/formats/internal_format.h"
-#include "services/sql/plan/row_order.h"
-#include "services/sql/plan/shared_topics.h"
+#include "sql/execution/pass_through.h"
+#include "sql/execution/relational_operators.h"
+#include "sql/execution/row_functions.h"
+#include "sql/execution/source_reader.h"
+#include "sql/formats/internal_format.h"
+#include "sql/plan/row_order.h"
+#include "sql/plan/shared_topics.h"
 
 namespace highwater::sql {
 namespace {

@@ -7,9 +7,9 @@
 #include <span>
 #include <string>
 
-#include "services/sql/execution/processing_log.h"
-#include "services/sql/formats/topic_format.h"
-#include "services/sql/plan/plan.h"
+#include "sql/execution/processing_log.h"
+#include "sql/formats/topic_format.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

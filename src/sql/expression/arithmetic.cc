@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/expression/operators.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/expression/operators.h"
 
 namespace highwater::sql {
 namespace {

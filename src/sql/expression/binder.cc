@@ -1,15 +1,15 @@
-#include "services/sql/expression/binder.h"
+#include "sql/expression/binder.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "services/datetime/calendar.h"
-#include "services/sql/expression/operators.h"
-#include "services/sql/functions/exact_sums.h"
-#include "services/sql/functions/registry.h"
-#include "services/sql/syntax/parser.h"
+#include "serde/datetime/calendar.h"
+#include "sql/expression/operators.h"
+#include "sql/functions/exact_sums.h"
+#include "sql/functions/registry.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

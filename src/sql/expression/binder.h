@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "services/sql/expression/defined_function.h"
-#include "services/sql/expression/row_batch.h"
-#include "services/sql/functions/aggregate.h"
-#include "services/sql/types/type.h"
+#include "common/foundation/base/properties.h"
+#include "sql/expression/defined_function.h"
+#include "sql/expression/row_batch.h"
+#include "sql/functions/aggregate.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

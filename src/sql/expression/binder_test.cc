@@ -1,4 +1,4 @@
-#include "services/sql/expression/binder.h"
+#include "sql/expression/binder.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <random>
 
-#include "services/sql/functions/registry.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/functions/registry.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/nearest_word.h"
-#include "services/sql/expression/operators.h"
+#include "common/foundation/base/nearest_word.h"
+#include "sql/expression/operators.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/sql/expression/defined_function.h"
+#include "sql/expression/defined_function.h"
 
 namespace highwater::sql {
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/types/type.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

@@ -1,5 +1,5 @@
-#include "services/sql/expression/operators.h"
-#include "services/sql/functions/java_text.h"
+#include "sql/expression/operators.h"
+#include "sql/functions/java_text.h"
 
 namespace highwater::sql {
 namespace {

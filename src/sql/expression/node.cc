@@ -1,6 +1,6 @@
-#include "services/sql/expression/node.h"
+#include "sql/expression/node.h"
 
-#include "services/sql/expression/operators.h"
+#include "sql/expression/operators.h"
 
 namespace highwater::sql {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/sql/expression/row_batch.h"
-#include "services/sql/types/conversion.h"
+#include "sql/expression/row_batch.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "services/sql/expression/node.h"
+#include "sql/expression/node.h"
 
 namespace highwater::sql {
 

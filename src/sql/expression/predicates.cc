@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <unordered_set>
 
-#include "services/sql/expression/operators.h"
+#include "sql/expression/operators.h"
 
 namespace highwater::sql {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <span>
 
-#include "services/sql/types/conversion.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 

@@ -1,11 +1,11 @@
-#include "services/sql/formats/internal_format.h"
+#include "sql/formats/internal_format.h"
 
 #include <array>
 #include <bit>
 #include <cstdint>
 #include <utility>
 
-#include "services/sql/types/type.h"
+#include "sql/types/type.h"
 #include "streams/operators/serializer.h"
 
 namespace highwater::sql {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/sql/formats/row.h"
+#include "sql/formats/row.h"
 
 namespace highwater::sql {
 

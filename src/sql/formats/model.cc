@@ -1,4 +1,4 @@
-#include "services/sql/formats/model.h"
+#include "sql/formats/model.h"
 
 #include <cctype>
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "services/sql/catalog/source.h"
+#include "sql/catalog/source.h"
 
 namespace highwater::sql {
 

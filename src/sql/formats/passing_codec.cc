@@ -1,10 +1,10 @@
-#include "services/sql/formats/passing_codec.h"
+#include "sql/formats/passing_codec.h"
 
 #include <memory>
 
 #include "serde/plain/json_rows.h"
-#include "services/sql/formats/model.h"
-#include "services/sql/formats/schema_header.h"
+#include "sql/formats/model.h"
+#include "sql/formats/schema_header.h"
 
 namespace highwater::sql {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
-#include "services/sql/catalog/source.h"
-#include "services/sql/formats/row.h"
+#include "sql/catalog/source.h"
+#include "sql/formats/row.h"
 
 namespace highwater::sql {
 

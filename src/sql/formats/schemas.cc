@@ -1,12 +1,12 @@
-#include "services/sql/formats/schemas.h"
+#include "sql/formats/schemas.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "services/sql/formats/model.h"
-#include "services/sql/formats/registry_denial.h"
+#include "sql/formats/model.h"
+#include "sql/formats/registry_denial.h"
 
 namespace highwater::sql {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "services/sql/catalog/source.h"
+#include "sql/catalog/source.h"
 
 namespace highwater::sql {
 

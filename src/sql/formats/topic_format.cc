@@ -1,10 +1,10 @@
-#include "services/sql/formats/topic_format.h"
+#include "sql/formats/topic_format.h"
 
 #include <highwater/serde/serializer.h>
 
 #include "serde/plain/json_rows.h"
-#include "services/sql/formats/model.h"
-#include "services/sql/formats/schema_header.h"
+#include "sql/formats/model.h"
+#include "sql/formats/schema_header.h"
 
 namespace highwater::sql {
 namespace {

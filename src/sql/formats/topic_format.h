@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "services/sql/formats/row.h"
-#include "services/sql/formats/schemas.h"
+#include "sql/formats/row.h"
+#include "sql/formats/schemas.h"
 
 namespace highwater::sql {
 

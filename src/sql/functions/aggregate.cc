@@ -1,4 +1,4 @@
-#include "services/sql/functions/aggregate.h"
+#include "sql/functions/aggregate.h"
 
 namespace highwater::sql {
 

@@ -4,8 +4,8 @@
 #include <memory>
 #include <span>
 
-#include "foundation/base/result.h"
-#include "services/sql/types/type.h"
+#include "common/foundation/base/result.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

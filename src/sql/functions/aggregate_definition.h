@@ -5,9 +5,9 @@
 #include <span>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "services/sql/functions/aggregate.h"
-#include "services/sql/functions/signature.h"
+#include "common/foundation/base/properties.h"
+#include "sql/functions/aggregate.h"
+#include "sql/functions/signature.h"
 
 namespace highwater::sql {
 

@@ -5,9 +5,9 @@
 #include <bit>
 #include <charconv>
 
-#include "foundation/crypto/base64.h"
-#include "services/sql/functions/java_text.h"
-#include "services/sql/functions/scalar.h"
+#include "common/foundation/crypto/base64.h"
+#include "sql/functions/java_text.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <iterator>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/functions/aggregate_definition.h"
-#include "services/sql/types/conversion.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/functions/aggregate_definition.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

@@ -3,7 +3,7 @@
 #include <array>
 #include <unordered_set>
 
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

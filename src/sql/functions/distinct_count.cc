@@ -8,7 +8,7 @@
 #include <cmath>
 #include <cstring>
 
-#include "services/sql/functions/aggregate_definition.h"
+#include "sql/functions/aggregate_definition.h"
 
 namespace highwater::sql {
 namespace {

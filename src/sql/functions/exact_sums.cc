@@ -1,4 +1,4 @@
-#include "services/sql/functions/exact_sums.h"
+#include "sql/functions/exact_sums.h"
 
 #include <algorithm>
 #include <array>

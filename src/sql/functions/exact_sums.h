@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "services/sql/functions/aggregate.h"
+#include "sql/functions/aggregate.h"
 
 namespace highwater::sql {
 

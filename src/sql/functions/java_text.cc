@@ -1,10 +1,10 @@
-#include "services/sql/functions/java_text.h"
+#include "sql/functions/java_text.h"
 
 #include <clocale>
 #include <cstring>
 #include <cwctype>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/plain/conversion.h"
-#include "services/sql/functions/scalar.h"
-#include "services/sql/types/json_value.h"
+#include "sql/functions/scalar.h"
+#include "sql/types/json_value.h"
 
 namespace highwater::sql {
 namespace {

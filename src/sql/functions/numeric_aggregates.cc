@@ -2,8 +2,8 @@
 #include <array>
 #include <cmath>
 
-#include "services/sql/functions/aggregate_definition.h"
-#include "services/sql/types/conversion.h"
+#include "sql/functions/aggregate_definition.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

@@ -4,7 +4,7 @@
 #include <numbers>
 #include <random>
 
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,6 +1,6 @@
 #include <array>
 
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,6 +1,6 @@
-#include "services/sql/functions/registry.h"
+#include "sql/functions/registry.h"
 
-#include "foundation/base/nearest_word.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::sql {
 namespace {

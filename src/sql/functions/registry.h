@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/functions/aggregate_definition.h"
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/aggregate_definition.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/scalar.h"
 
 #include <algorithm>
 

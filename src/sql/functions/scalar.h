@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/datetime/date_pattern.h"
-#include "services/sql/functions/signature.h"
-#include "services/sql/types/conversion.h"
+#include "common/foundation/regex/regex.h"
+#include "serde/datetime/date_pattern.h"
+#include "sql/functions/signature.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 

@@ -1,9 +1,9 @@
-#include "services/sql/functions/signature.h"
+#include "sql/functions/signature.h"
 
 #include <algorithm>
 #include <map>
 
-#include "services/sql/types/conversion.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

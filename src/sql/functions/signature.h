@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/types/type.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

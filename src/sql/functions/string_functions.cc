@@ -2,11 +2,11 @@
 #include <array>
 #include <cstdlib>
 
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
 #include "serde/plain/conversion.h"
-#include "services/sql/functions/java_text.h"
-#include "services/sql/functions/scalar.h"
+#include "sql/functions/java_text.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

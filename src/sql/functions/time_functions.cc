@@ -1,8 +1,8 @@
 #include <array>
 #include <chrono>
 
-#include "services/datetime/calendar.h"
-#include "services/sql/functions/scalar.h"
+#include "serde/datetime/calendar.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

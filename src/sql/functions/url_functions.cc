@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "http/url.h"
-#include "services/sql/functions/java_text.h"
-#include "services/sql/functions/scalar.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "common/http/url.h"
+#include "sql/functions/java_text.h"
+#include "sql/functions/scalar.h"
 
 namespace highwater::sql {
 namespace {

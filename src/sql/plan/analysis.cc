@@ -1,8 +1,8 @@
-#include "services/sql/plan/analysis.h"
+#include "sql/plan/analysis.h"
 
 #include <fmt/core.h>
 
-#include "services/sql/plan/layout.h"
+#include "sql/plan/layout.h"
 
 namespace highwater::sql {
 namespace {

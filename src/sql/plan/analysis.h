@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/plan/name_scope.h"
+#include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/sql/plan/analysis.h"
+#include "sql/plan/analysis.h"
 
 namespace highwater::sql {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "services/sql/plan/analysis.h"
-#include "services/sql/plan/layout.h"
+#include "sql/plan/analysis.h"
+#include "sql/plan/layout.h"
 
 namespace highwater::sql {
 namespace {

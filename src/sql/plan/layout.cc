@@ -1,4 +1,4 @@
-#include "services/sql/plan/layout.h"
+#include "sql/plan/layout.h"
 
 #include <algorithm>
 

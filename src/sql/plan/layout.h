@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/expression/binder.h"
-#include "services/sql/plan/name_scope.h"
+#include "sql/expression/binder.h"
+#include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
 

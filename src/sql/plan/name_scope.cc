@@ -1,4 +1,4 @@
-#include "services/sql/plan/name_scope.h"
+#include "sql/plan/name_scope.h"
 
 #include <fmt/core.h>
 

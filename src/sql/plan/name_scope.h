@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/catalog/catalog.h"
+#include "sql/catalog/catalog.h"
 
 namespace highwater::sql {
 

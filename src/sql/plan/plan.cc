@@ -1,11 +1,11 @@
-#include "services/sql/plan/plan.h"
+#include "sql/plan/plan.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "services/sql/plan/shared_topics.h"
+#include "sql/plan/shared_topics.h"
 
 namespace highwater::sql {
 namespace {

@@ -12,9 +12,9 @@
 #include <variant>
 #include <vector>
 
-#include "services/sql/expression/binder.h"
-#include "services/sql/plan/analysis.h"
-#include "services/sql/plan/relational_steps.h"
+#include "sql/expression/binder.h"
+#include "sql/plan/analysis.h"
+#include "sql/plan/relational_steps.h"
 
 namespace highwater::sql {
 

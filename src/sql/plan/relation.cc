@@ -1,10 +1,10 @@
-#include "services/sql/plan/relation.h"
+#include "sql/plan/relation.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/sql/syntax/parser.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

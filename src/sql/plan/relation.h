@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
-#include "services/sql/plan/layout.h"
-#include "services/sql/plan/plan.h"
+#include "sql/plan/layout.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

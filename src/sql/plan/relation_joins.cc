@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "services/sql/plan/relation.h"
+#include "sql/plan/relation.h"
 
 namespace highwater::sql {
 namespace {

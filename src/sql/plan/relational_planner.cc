@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "services/sql/plan/relation.h"
+#include "sql/plan/relation.h"
 
 namespace highwater::sql {
 namespace {

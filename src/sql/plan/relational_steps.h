@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/expression/binder.h"
-#include "services/sql/syntax/statement.h"
+#include "sql/expression/binder.h"
+#include "sql/syntax/statement.h"
 
 namespace highwater::sql {
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <set>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/plan/relation.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/plan/relation.h"
 
 namespace highwater::sql {
 namespace {

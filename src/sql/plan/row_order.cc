@@ -1,4 +1,4 @@
-#include "services/sql/plan/row_order.h"
+#include "sql/plan/row_order.h"
 
 #include <fmt/core.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "services/sql/plan/plan.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "services/sql/plan/plan.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 namespace {

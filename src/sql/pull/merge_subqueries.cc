@@ -1,13 +1,13 @@
-#include "services/sql/pull/merge_subqueries.h"
+#include "sql/pull/merge_subqueries.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
-#include "services/sql/plan/relation.h"
-#include "services/sql/pull/pull_plan.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/plan/relation.h"
+#include "sql/pull/pull_plan.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

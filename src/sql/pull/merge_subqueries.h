@@ -1,7 +1,7 @@
 // A pull query may have subqueries that only filter and project. They are merged into it, so keys are still looked up.
 #pragma once
 
-#include "services/sql/catalog/catalog.h"
+#include "sql/catalog/catalog.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/pull/pull_plan.h"
+#include "sql/pull/pull_plan.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <cmath>
 #include <set>
 
-#include "services/sql/plan/layout.h"
-#include "services/sql/types/conversion.h"
+#include "sql/plan/layout.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "services/sql/formats/row.h"
-#include "services/sql/plan/plan.h"
+#include "sql/formats/row.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

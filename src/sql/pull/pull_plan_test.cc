@@ -1,9 +1,9 @@
-#include "services/sql/pull/pull_plan.h"
+#include "sql/pull/pull_plan.h"
 
 #include <doctest/doctest.h>
 
-#include "services/sql/pull/merge_subqueries.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/pull/merge_subqueries.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

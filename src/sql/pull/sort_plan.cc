@@ -1,12 +1,12 @@
-#include "services/sql/pull/sort_plan.h"
+#include "sql/pull/sort_plan.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/plan/layout.h"
-#include "services/sql/types/conversion.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/plan/layout.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include "services/sql/plan/plan.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 

@@ -1,15 +1,15 @@
-#include "services/sql/runtime/cluster.h"
+#include "sql/runtime/cluster.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
-#include "services/frame/cluster_user.h"
-#include "services/sql/runtime/event_time.h"
-#include "services/sql/runtime/threads.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
+#include "service/host/cluster_user.h"
+#include "sql/runtime/event_time.h"
+#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {

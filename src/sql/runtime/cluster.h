@@ -9,9 +9,9 @@
 #include <set>
 #include <string>
 
-#include "services/frame/user.h"
-#include "services/sql/engine/environment.h"
-#include "services/sql/execution/insert.h"
+#include "service/host/user.h"
+#include "sql/engine/environment.h"
+#include "sql/execution/insert.h"
 
 namespace highwater::sql {
 

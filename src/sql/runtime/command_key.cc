@@ -1,10 +1,10 @@
-#include "services/sql/runtime/command_key.h"
+#include "sql/runtime/command_key.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::sql {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/sql/runtime/settings.h"
-#include "services/topic_log/topic_log.h"
+#include "service/topic_log/topic_log.h"
+#include "sql/runtime/settings.h"
 
 namespace highwater::sql {
 

@@ -1,12 +1,12 @@
-#include "services/sql/runtime/command_log.h"
+#include "sql/runtime/command_log.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "services/sql/runtime/cluster.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
 namespace {

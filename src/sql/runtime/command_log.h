@@ -12,12 +12,12 @@
 #include <set>
 #include <string>
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/runtime/command_key.h"
-#include "services/sql/runtime/settings.h"
-#include "services/sql/runtime/threads.h"
-#include "services/topic_log/stray_records.h"
-#include "services/topic_log/topic_log.h"
+#include "service/topic_log/stray_records.h"
+#include "service/topic_log/topic_log.h"
+#include "sql/engine/engine.h"
+#include "sql/runtime/command_key.h"
+#include "sql/runtime/settings.h"
+#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 

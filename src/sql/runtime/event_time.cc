@@ -1,10 +1,10 @@
-#include "services/sql/runtime/event_time.h"
+#include "sql/runtime/event_time.h"
 
 #include <algorithm>
 
-#include "services/sql/execution/source_reader.h"
-#include "services/sql/runtime/threads.h"
-#include "services/sql/runtime/topic_reader.h"
+#include "sql/execution/source_reader.h"
+#include "sql/runtime/threads.h"
+#include "sql/runtime/topic_reader.h"
 #include "streams/operators/header_codec.h"
 
 namespace highwater::sql {

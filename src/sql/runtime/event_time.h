@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "services/sql/runtime/cluster.h"
+#include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
 

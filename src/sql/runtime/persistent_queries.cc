@@ -1,4 +1,4 @@
-#include "services/sql/runtime/persistent_queries.h"
+#include "sql/runtime/persistent_queries.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "services/sql/runtime/topic_writers.h"
+#include "sql/runtime/topic_writers.h"
 
 namespace highwater::sql {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/runtime/command_log.h"
-#include "services/sql/runtime/processing_log_writer.h"
-#include "services/sql/runtime/query_supervisor.h"
-#include "services/sql/runtime/server_group.h"
+#include "sql/runtime/command_log.h"
+#include "sql/runtime/processing_log_writer.h"
+#include "sql/runtime/query_supervisor.h"
+#include "sql/runtime/server_group.h"
 
 namespace highwater::sql {
 

@@ -1,7 +1,7 @@
-#include "services/sql/runtime/processing_guarantee.h"
+#include "sql/runtime/processing_guarantee.h"
 
-#include "services/sql/runtime/cluster.h"
-#include "services/sql/runtime/query_supervisor.h"
+#include "sql/runtime/cluster.h"
+#include "sql/runtime/query_supervisor.h"
 #include "streams/runtime/settings.h"
 
 namespace highwater::sql {

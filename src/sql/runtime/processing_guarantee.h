@@ -2,8 +2,8 @@
 // query that aggregates one is exactly-once unless someone has chosen.
 #pragma once
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/runtime/settings.h"
+#include "sql/engine/engine.h"
+#include "sql/runtime/settings.h"
 
 namespace highwater::sql {
 

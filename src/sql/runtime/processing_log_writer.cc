@@ -1,4 +1,4 @@
-#include "services/sql/runtime/processing_log_writer.h"
+#include "sql/runtime/processing_log_writer.h"
 
 #include <utility>
 

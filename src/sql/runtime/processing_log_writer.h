@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/execution/processing_log.h"
-#include "services/sql/runtime/cluster.h"
-#include "services/sql/runtime/settings.h"
-#include "services/sql/runtime/threads.h"
+#include "sql/execution/processing_log.h"
+#include "sql/runtime/cluster.h"
+#include "sql/runtime/settings.h"
+#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/pull_query.h"
+#include "sql/runtime/pull_query.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/backoff.h"
-#include "services/sql/formats/internal_format.h"
-#include "services/sql/runtime/cluster.h"
-#include "services/sql/runtime/query_properties.h"
+#include "common/foundation/base/backoff.h"
+#include "sql/formats/internal_format.h"
+#include "sql/runtime/cluster.h"
+#include "sql/runtime/query_properties.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "services/sql/pull/pull_plan.h"
-#include "services/sql/runtime/persistent_queries.h"
-#include "services/sql/runtime/row_sink.h"
+#include "sql/pull/pull_plan.h"
+#include "sql/runtime/persistent_queries.h"
+#include "sql/runtime/row_sink.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/push_query.h"
+#include "sql/runtime/push_query.h"
 
 #include <highwater/streams/local_executor.h>
 
@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "client/producer/partitioner.h"
-#include "foundation/base/whole_number.h"
-#include "services/sql/plan/layout.h"
-#include "services/sql/plan/row_order.h"
-#include "services/sql/plan/shared_topics.h"
-#include "services/sql/runtime/event_time.h"
-#include "services/sql/runtime/threads.h"
-#include "services/sql/runtime/topic_writers.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/plan/layout.h"
+#include "sql/plan/row_order.h"
+#include "sql/plan/shared_topics.h"
+#include "sql/runtime/event_time.h"
+#include "sql/runtime/threads.h"
+#include "sql/runtime/topic_writers.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/plan_routes.h"
 

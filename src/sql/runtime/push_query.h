@@ -7,10 +7,10 @@
 #include <mutex>
 #include <optional>
 
-#include "services/sql/runtime/command_log.h"
-#include "services/sql/runtime/row_sorter.h"
-#include "services/sql/runtime/settings.h"
-#include "services/sql/runtime/topic_reader.h"
+#include "sql/runtime/command_log.h"
+#include "sql/runtime/row_sorter.h"
+#include "sql/runtime/settings.h"
+#include "sql/runtime/topic_reader.h"
 
 namespace highwater::sql {
 

@@ -1,11 +1,11 @@
-#include "services/sql/runtime/query_properties.h"
+#include "sql/runtime/query_properties.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/sql/catalog/catalog.h"
-#include "services/sql/plan/plan.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "sql/catalog/catalog.h"
+#include "sql/plan/plan.h"
 
 namespace highwater::sql {
 namespace {

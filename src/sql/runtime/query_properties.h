@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "services/sql/syntax/error.h"
+#include "common/foundation/base/properties.h"
+#include "sql/syntax/error.h"
 
 namespace highwater::sql {
 

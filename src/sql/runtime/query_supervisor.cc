@@ -1,4 +1,4 @@
-#include "services/sql/runtime/query_supervisor.h"
+#include "sql/runtime/query_supervisor.h"
 
 #include <fmt/core.h>
 

@@ -10,11 +10,11 @@
 #include <mutex>
 #include <optional>
 
-#include "machines/supervisor/supervisor.h"
-#include "services/sql/engine/engine.h"
-#include "services/sql/execution/topology.h"
-#include "services/sql/runtime/settings.h"
-#include "services/sql/runtime/threads.h"
+#include "common/machines/supervisor/supervisor.h"
+#include "sql/engine/engine.h"
+#include "sql/execution/topology.h"
+#include "sql/runtime/settings.h"
+#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/row_deletion.h"
+#include "sql/runtime/row_deletion.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <future>
 
 #include "client/producer/partitioner.h"
-#include "services/sql/formats/schema_header.h"
-#include "services/sql/runtime/threads.h"
+#include "sql/formats/schema_header.h"
+#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <string>
 
-#include "services/sql/runtime/cluster.h"
+#include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
 

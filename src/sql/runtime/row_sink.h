@@ -1,7 +1,7 @@
 // Where a running query puts its rows. Both functions may block for a slow client, and return false to end the query.
 #pragma once
 
-#include "services/sql/execution/topology.h"
+#include "sql/execution/topology.h"
 
 namespace highwater::sql {
 

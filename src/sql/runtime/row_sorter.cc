@@ -1,4 +1,4 @@
-#include "services/sql/runtime/row_sorter.h"
+#include "sql/runtime/row_sorter.h"
 
 #include <fmt/core.h>
 

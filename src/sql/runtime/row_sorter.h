@@ -5,9 +5,9 @@
 #include <optional>
 #include <vector>
 
-#include "services/sql/pull/sort_plan.h"
-#include "services/sql/runtime/row_sink.h"
-#include "services/sql/runtime/state_budget.h"
+#include "sql/pull/sort_plan.h"
+#include "sql/runtime/row_sink.h"
+#include "sql/runtime/state_budget.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/server_group.h"
+#include "sql/runtime/server_group.h"
 
 #include <ranges>
 #include <utility>

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "services/sql/runtime/settings.h"
+#include "sql/runtime/settings.h"
 
 namespace highwater::sql {
 

@@ -1,13 +1,13 @@
-#include "services/sql/runtime/settings.h"
+#include "sql/runtime/settings.h"
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "http/url.h"
-#include "io/linux/resource_limits.h"
-#include "services/frame/client_settings.h"
-#include "services/sql/plan/plan.h"
-#include "services/sql/runtime/query_properties.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/url.h"
+#include "common/io/linux/resource_limits.h"
+#include "service/host/client_settings.h"
+#include "sql/plan/plan.h"
+#include "sql/runtime/query_properties.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/settings.h"
 

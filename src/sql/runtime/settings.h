@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/frame/service.h"
-#include "services/sql/formats/schemas.h"
+#include "common/foundation/regex/regex.h"
+#include "service/host/service.h"
+#include "sql/formats/schemas.h"
 
 namespace highwater::sql {
 

@@ -9,10 +9,10 @@
 #include <ostream>
 #include <random>
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/execution/pass_through.h"
-#include "services/sql/execution/topology.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/engine/engine.h"
+#include "sql/execution/pass_through.h"
+#include "sql/execution/topology.h"
+#include "sql/syntax/parser.h"
 #include "streams/operators/task.h"
 
 namespace highwater::sql {

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/source_progress.h"
+#include "sql/runtime/source_progress.h"
 
 #include <fmt/core.h>
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <optional>
 
-#include "services/sql/runtime/cluster.h"
-#include "services/sql/runtime/threads.h"
+#include "sql/runtime/cluster.h"
+#include "sql/runtime/threads.h"
 #include "streams/runtime/progress_tracker.h"
 
 namespace highwater::sql {

@@ -1,4 +1,4 @@
-#include "services/sql/runtime/threads.h"
+#include "sql/runtime/threads.h"
 
 #include <highwater/runtime.h>
 

@@ -1,10 +1,10 @@
-#include "services/sql/runtime/topic_reader.h"
+#include "sql/runtime/topic_reader.h"
 
 #include <algorithm>
 #include <ranges>
 #include <utility>
 
-#include "services/sql/runtime/threads.h"
+#include "sql/runtime/threads.h"
 #include "streams/runtime/repartition_merge.h"
 
 namespace highwater::sql {

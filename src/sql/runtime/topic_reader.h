@@ -11,7 +11,7 @@
 #include <span>
 #include <vector>
 
-#include "services/sql/runtime/source_progress.h"
+#include "sql/runtime/source_progress.h"
 #include "streams/runtime/input_progress.h"
 #include "streams/runtime/ordered_buffer.h"
 

@@ -1,7 +1,7 @@
 // How a TopicReader waits for the queries and transactions that write its topics.
 #include <algorithm>
 
-#include "services/sql/runtime/topic_reader.h"
+#include "sql/runtime/topic_reader.h"
 #include "streams/runtime/time_sorter.h"
 
 namespace highwater::sql {

@@ -1,6 +1,6 @@
-#include "services/sql/runtime/topic_writers.h"
+#include "sql/runtime/topic_writers.h"
 
-#include "services/sql/runtime/query_supervisor.h"
+#include "sql/runtime/query_supervisor.h"
 
 namespace highwater::sql {
 

@@ -3,7 +3,7 @@
 
 #include <highwater/streams/application.h>
 
-#include "services/sql/runtime/command_log.h"
+#include "sql/runtime/command_log.h"
 
 namespace highwater::sql {
 

@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/formats/registry_denial.h"
-#include "services/sql/server/statements.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/formats/registry_denial.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,8 +1,8 @@
-#include "services/sql/server/audit.h"
+#include "sql/server/audit.h"
 
 #include <fmt/core.h>
 
-#include "services/sql/syntax/lexer.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,7 +1,7 @@
 // The audit log's line for a statement.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,9 +1,9 @@
 // Persistent queries run with the server's credentials, so whoever creates one needs the permissions that it uses.
 #include <fmt/core.h>
 
-#include "services/sql/runtime/processing_guarantee.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/statements.h"
+#include "sql/runtime/processing_guarantee.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

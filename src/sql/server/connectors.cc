@@ -1,8 +1,8 @@
 // Connect gets the user's own credentials and decides what they may do.
 #include <fmt/core.h>
 
-#include "http/url.h"
-#include "services/sql/server/statements.h"
+#include "common/http/url.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "services/sql/runtime/processing_guarantee.h"
-#include "services/sql/server/query_status.h"
-#include "services/sql/server/statements.h"
+#include "sql/runtime/processing_guarantee.h"
+#include "sql/server/query_status.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

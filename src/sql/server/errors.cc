@@ -1,9 +1,9 @@
-#include "services/sql/server/errors.h"
+#include "sql/server/errors.h"
 
 #include <optional>
 #include <string>
 
-#include "services/sql/syntax/lexer.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

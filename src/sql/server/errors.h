@@ -3,10 +3,10 @@
 
 #include <string_view>
 
-#include "foundation/json/json.h"
-#include "http/message.h"
-#include "http/server/reservation.h"
-#include "services/sql/syntax/error.h"
+#include "common/foundation/json/json.h"
+#include "common/http/message.h"
+#include "common/http/server/reservation.h"
+#include "sql/syntax/error.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/server/headless.h"
+#include "sql/server/headless.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <fstream>
 #include <system_error>
 
-#include "foundation/base/backoff.h"
-#include "services/sql/runtime/processing_guarantee.h"
-#include "services/sql/server/statements.h"
-#include "services/sql/syntax/script.h"
+#include "common/foundation/base/backoff.h"
+#include "sql/runtime/processing_guarantee.h"
+#include "sql/server/statements.h"
+#include "sql/syntax/script.h"
 
 namespace highwater::sql {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/server/queries_file.h"
-#include "services/sql/server/session.h"
+#include "sql/server/queries_file.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

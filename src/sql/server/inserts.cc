@@ -1,15 +1,15 @@
-#include "services/sql/server/inserts.h"
+#include "sql/server/inserts.h"
 
 #include <array>
 #include <tuple>
 
-#include "http/server/json_body.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/audit.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/server/object_splitter.h"
-#include "services/sql/server/result_writer.h"
-#include "services/sql/types/json_value.h"
+#include "common/http/server/json_body.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/audit.h"
+#include "sql/server/errors.h"
+#include "sql/server/object_splitter.h"
+#include "sql/server/result_writer.h"
+#include "sql/types/json_value.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,7 +1,7 @@
 // POST /inserts-stream: {"target": NAME}, then one object per row. Each row is acknowledged when the brokers have it.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

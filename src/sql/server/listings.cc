@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "services/sql/functions/registry.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/statements.h"
+#include "sql/functions/registry.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/sql/server/object_splitter.h"
+#include "sql/server/object_splitter.h"
 
 #include <fmt/core.h>
 

@@ -1,4 +1,4 @@
-#include "services/sql/server/open_queries.h"
+#include "sql/server/open_queries.h"
 
 #include <fmt/core.h>
 

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/metrics/text_writer.h"
-#include "http/server/exchange.h"
-#include "services/sql/engine/engine.h"
-#include "services/sql/runtime/push_query.h"
+#include "common/foundation/metrics/text_writer.h"
+#include "common/http/server/exchange.h"
+#include "sql/engine/engine.h"
+#include "sql/runtime/push_query.h"
 
 namespace highwater::services {
 class RenewableUser;

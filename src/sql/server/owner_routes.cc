@@ -1,6 +1,6 @@
-#include "services/sql/server/owner_routes.h"
+#include "sql/server/owner_routes.h"
 
-#include "services/sql/server/errors.h"
+#include "sql/server/errors.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,7 +1,7 @@
 // The routes below /highwater/owners: they list the owners of persistent queries, and hand a query over.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,12 +1,12 @@
-#include "services/sql/server/owners.h"
+#include "sql/server/owners.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/frame/cluster_user.h"
-#include "services/sql/runtime/cluster.h"
-#include "services/sql/server/rights.h"
+#include "service/host/cluster_user.h"
+#include "sql/runtime/cluster.h"
+#include "sql/server/rights.h"
 
 namespace highwater::sql {
 namespace {

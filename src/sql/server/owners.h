@@ -7,9 +7,9 @@
 #include <map>
 #include <string>
 
-#include "services/frame/owner_rights.h"
-#include "services/sql/runtime/persistent_queries.h"
-#include "services/sql/server/registry_access.h"
+#include "service/host/owner_rights.h"
+#include "sql/runtime/persistent_queries.h"
+#include "sql/server/registry_access.h"
 
 namespace highwater::sql {
 

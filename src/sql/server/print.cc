@@ -1,14 +1,14 @@
-#include "services/sql/server/print.h"
+#include "sql/server/print.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "services/datetime/calendar.h"
-#include "services/sql/formats/model.h"
-#include "services/sql/formats/schema_header.h"
+#include "common/foundation/base/utf8.h"
+#include "serde/datetime/calendar.h"
+#include "sql/formats/model.h"
+#include "sql/formats/schema_header.h"
 
 namespace highwater::sql {
 namespace {

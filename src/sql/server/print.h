@@ -1,8 +1,8 @@
 // PRINT: a topic's records as lines of text. The format of each key and value is guessed from its bytes.
 #pragma once
 
-#include "services/sql/server/result_writer.h"
-#include "services/sql/server/session.h"
+#include "sql/server/result_writer.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/server/queries.h"
+#include "sql/server/queries.h"
 
 #include <fmt/core.h>
 
@@ -6,16 +6,16 @@
 #include <cstring>
 #include <functional>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
-#include "services/sql/pull/merge_subqueries.h"
-#include "services/sql/runtime/pull_query.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/audit.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/server/print.h"
-#include "services/sql/server/renewal.h"
-#include "services/sql/server/statements.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
+#include "sql/pull/merge_subqueries.h"
+#include "sql/runtime/pull_query.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/audit.h"
+#include "sql/server/errors.h"
+#include "sql/server/print.h"
+#include "sql/server/renewal.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

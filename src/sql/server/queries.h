@@ -1,7 +1,7 @@
 // The routes that return rows. Each runs on a thread of its own for as long as the query is open.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,16 +1,16 @@
-#include "services/sql/server/queries_file.h"
+#include "sql/server/queries_file.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "services/sql/engine/function_definition.h"
-#include "services/sql/engine/with_clause.h"
-#include "services/sql/runtime/processing_guarantee.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/session.h"
-#include "services/sql/syntax/lexer.h"
+#include "sql/engine/function_definition.h"
+#include "sql/engine/with_clause.h"
+#include "sql/runtime/processing_guarantee.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/session.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

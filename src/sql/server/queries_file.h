@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/runtime/settings.h"
+#include "sql/engine/engine.h"
+#include "sql/runtime/settings.h"
 
 namespace highwater::sql {
 

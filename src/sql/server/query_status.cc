@@ -1,4 +1,4 @@
-#include "services/sql/server/query_status.h"
+#include "sql/server/query_status.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include <future>
 #include <utility>
 
-#include "services/sql/server/errors.h"
+#include "sql/server/errors.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,8 +1,8 @@
 // The Schema Registry with one user's rights.
 #pragma once
 
-#include "services/registry_access/registry_access.h"
-#include "services/sql/formats/schemas.h"
+#include "service/registry_access/registry_access.h"
+#include "sql/formats/schemas.h"
 
 namespace highwater::sql {
 

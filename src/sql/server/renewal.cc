@@ -1,7 +1,7 @@
-#include "services/sql/server/renewal.h"
+#include "sql/server/renewal.h"
 
-#include "services/frame/renewable_user.h"
-#include "services/sql/server/errors.h"
+#include "service/host/renewable_user.h"
+#include "sql/server/errors.h"
 
 namespace highwater::sql {
 

@@ -2,7 +2,7 @@
 // only the login changes, so no row is lost or repeated.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

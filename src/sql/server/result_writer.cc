@@ -1,14 +1,14 @@
-#include "services/sql/server/result_writer.h"
+#include "sql/server/result_writer.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "foundation/crypto/base64.h"
-#include "services/sql/formats/model.h"
-#include "services/sql/runtime/pull_query.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/types/json_value.h"
+#include "common/foundation/crypto/base64.h"
+#include "sql/formats/model.h"
+#include "sql/runtime/pull_query.h"
+#include "sql/server/errors.h"
+#include "sql/types/json_value.h"
 
 namespace highwater::sql {
 namespace {

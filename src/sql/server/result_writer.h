@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "services/sql/runtime/row_sink.h"
-#include "services/sql/runtime/threads.h"
-#include "services/sql/server/open_queries.h"
+#include "sql/runtime/row_sink.h"
+#include "sql/runtime/threads.h"
+#include "sql/server/open_queries.h"
 
 namespace highwater::sql {
 

@@ -1,10 +1,10 @@
-#include "services/sql/server/rights.h"
+#include "sql/server/rights.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/sql/runtime/cluster.h"
+#include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
 namespace {

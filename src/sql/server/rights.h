@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/frame/user.h"
-#include "services/sql/engine/engine.h"
+#include "service/host/user.h"
+#include "sql/engine/engine.h"
 
 namespace highwater::sql {
 

@@ -1,18 +1,18 @@
 // `highwater sql-server`: the routes and the life cycle.
-#include "services/frame/service.h"
+#include "service/host/service.h"
 
 #include <algorithm>
 
-#include "services/sql/runtime/pull_query.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/server/headless.h"
-#include "services/sql/server/inserts.h"
-#include "services/sql/server/owner_routes.h"
-#include "services/sql/server/queries.h"
-#include "services/sql/server/query_status.h"
-#include "services/sql/server/renewal.h"
-#include "services/sql/server/statements.h"
+#include "sql/runtime/pull_query.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/errors.h"
+#include "sql/server/headless.h"
+#include "sql/server/inserts.h"
+#include "sql/server/owner_routes.h"
+#include "sql/server/queries.h"
+#include "sql/server/query_status.h"
+#include "sql/server/renewal.h"
+#include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {

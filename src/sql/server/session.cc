@@ -1,13 +1,13 @@
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "http/server/json_body.h"
-#include "services/sql/runtime/query_properties.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/http/server/json_body.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/errors.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,17 +1,17 @@
 // One request's user, properties and variables, and the parts of the server that its statements use.
 #pragma once
 
-#include "services/sql/runtime/command_log.h"
-#include "services/sql/runtime/persistent_queries.h"
-#include "services/sql/runtime/push_query.h"
-#include "services/sql/runtime/row_deletion.h"
-#include "services/sql/runtime/server_group.h"
-#include "services/sql/server/open_queries.h"
-#include "services/sql/server/owners.h"
-#include "services/sql/server/registry_access.h"
-#include "services/sql/server/rights.h"
-#include "services/sql/server/streamed_results.h"
-#include "services/sql/syntax/parser.h"
+#include "sql/runtime/command_log.h"
+#include "sql/runtime/persistent_queries.h"
+#include "sql/runtime/push_query.h"
+#include "sql/runtime/row_deletion.h"
+#include "sql/runtime/server_group.h"
+#include "sql/server/open_queries.h"
+#include "sql/server/owners.h"
+#include "sql/server/registry_access.h"
+#include "sql/server/rights.h"
+#include "sql/server/streamed_results.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 

@@ -1,13 +1,13 @@
-#include "services/sql/server/statements.h"
+#include "sql/server/statements.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/sql/runtime/row_deletion.h"
-#include "services/sql/server/audit.h"
-#include "services/sql/server/errors.h"
-#include "services/sql/server/inserts.h"
+#include "sql/runtime/row_deletion.h"
+#include "sql/server/audit.h"
+#include "sql/server/errors.h"
+#include "sql/server/inserts.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,7 +1,7 @@
 // POST /ksql, and the statements that it runs. Each returns its entity of the response.
 #pragma once
 
-#include "services/sql/server/session.h"
+#include "sql/server/session.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/server/streamed_results.h"
+#include "sql/server/streamed_results.h"
 
 #include <algorithm>
 #include <exception>

@@ -7,8 +7,8 @@
 #include <memory>
 #include <mutex>
 
-#include "services/sql/runtime/topic_reader.h"
-#include "services/sql/server/result_writer.h"
+#include "sql/runtime/topic_reader.h"
+#include "sql/server/result_writer.h"
 
 namespace highwater::sql {
 

@@ -1,17 +1,17 @@
 // `highwater sql`: the shell, scripts and `highwater sql test`.
-#include "services/sql/testing/command.h"
+#include "sql/testing/command.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
 
 #include <cstdlib>
 
-#include "foundation/base/utf8.h"
-#include "services/sql/shell/line_editor.h"
-#include "services/sql/shell/owner_command.h"
-#include "services/sql/shell/result_printer.h"
-#include "services/sql/shell/script_runner.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/foundation/base/utf8.h"
+#include "sql/shell/line_editor.h"
+#include "sql/shell/owner_command.h"
+#include "sql/shell/result_printer.h"
+#include "sql/shell/script_runner.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/sql/shell/entity_text.h"
+#include "sql/shell/entity_text.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/utf8.h"
-#include "services/datetime/calendar.h"
-#include "services/sql/shell/table_text.h"
+#include "common/foundation/base/utf8.h"
+#include "serde/datetime/calendar.h"
+#include "sql/shell/table_text.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/sql/shell/line_editor.h"
+#include "sql/shell/line_editor.h"
 
 #include <fcntl.h>
 #include <histedit.h>
@@ -13,8 +13,8 @@
 #include <cstdio>
 #include <vector>
 
-#include "foundation/base/utf8.h"
-#include "services/sql/syntax/expression.h"
+#include "common/foundation/base/utf8.h"
+#include "sql/syntax/expression.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/sql/shell/owner_command.h"
+#include "sql/shell/owner_command.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/url.h"
-#include "services/cli/endpoint.h"
-#include "services/cli/output_format.h"
-#include "services/cli/table.h"
+#include "cli/service_client/endpoint.h"
+#include "cli/service_client/output_format.h"
+#include "cli/service_client/table.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/url.h"
 
 namespace highwater::sql {
 namespace {

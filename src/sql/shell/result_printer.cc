@@ -1,4 +1,4 @@
-#include "services/sql/shell/result_printer.h"
+#include "sql/shell/result_printer.h"
 
 #include <fmt/core.h>
 #include <sys/ioctl.h>
@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "io/linux/clock.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

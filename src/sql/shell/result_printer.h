@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/time.h"
-#include "http/message.h"
-#include "services/sql/shell/table_text.h"
+#include "common/foundation/base/time.h"
+#include "common/http/message.h"
+#include "sql/shell/table_text.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/shell/script_runner.h"
+#include "sql/shell/script_runner.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
@@ -10,11 +10,11 @@
 #include <iostream>
 #include <system_error>
 
-#include "foundation/base/whole_number.h"
-#include "io/linux/clock.h"
-#include "services/sql/shell/entity_text.h"
-#include "services/sql/syntax/lexer.h"
-#include "services/sql/syntax/script.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
+#include "sql/shell/entity_text.h"
+#include "sql/syntax/lexer.h"
+#include "sql/syntax/script.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "services/cli/endpoint.h"
-#include "services/sql/shell/result_printer.h"
-#include "services/sql/syntax/parser.h"
+#include "cli/service_client/endpoint.h"
+#include "sql/shell/result_printer.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/shell/table_text.h"
+#include "sql/shell/table_text.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include <cwchar>
 #include <ranges>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/sql/shell/table_text.h"
+#include "sql/shell/table_text.h"
 
 #include <doctest/doctest.h>
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::sql {
 

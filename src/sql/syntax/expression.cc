@@ -1,4 +1,4 @@
-#include "services/sql/syntax/expression.h"
+#include "sql/syntax/expression.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/syntax/error.h"
+#include "sql/syntax/error.h"
 
 namespace highwater::sql {
 

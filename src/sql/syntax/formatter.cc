@@ -1,4 +1,4 @@
-#include "services/sql/syntax/grammar.h"
+#include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/sql/syntax/parser.h"
-#include "services/sql/syntax/token_cursor.h"
+#include "sql/syntax/parser.h"
+#include "sql/syntax/token_cursor.h"
 
 namespace highwater::sql {
 

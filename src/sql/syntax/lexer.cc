@@ -1,8 +1,8 @@
-#include "services/sql/syntax/lexer.h"
+#include "sql/syntax/lexer.h"
 
 #include <algorithm>
 
-#include "services/sql/syntax/parser.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

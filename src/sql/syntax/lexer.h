@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/sql/syntax/error.h"
+#include "sql/syntax/error.h"
 
 namespace highwater::sql {
 

@@ -2,8 +2,8 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "foundation/base/whole_number.h"
-#include "services/sql/syntax/grammar.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
 namespace {

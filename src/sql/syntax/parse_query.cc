@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "services/sql/syntax/grammar.h"
+#include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,8 +1,8 @@
-#include "services/sql/syntax/parser.h"
+#include "sql/syntax/parser.h"
 
 #include <set>
 
-#include "services/sql/syntax/grammar.h"
+#include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
 namespace {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/syntax/statement.h"
+#include "sql/syntax/statement.h"
 
 namespace highwater::sql {
 

@@ -1,6 +1,6 @@
 // Input: a SQL script. Each statement is refused with a position, or parses; a query survives formatting.
-#include "foundation/base/check.h"
-#include "services/sql/syntax/parser.h"
+#include "common/foundation/base/check.h"
+#include "sql/syntax/parser.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

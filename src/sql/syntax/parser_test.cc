@@ -1,4 +1,4 @@
-#include "services/sql/syntax/parser.h"
+#include "sql/syntax/parser.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "services/sql/syntax/script.h"
+#include "sql/syntax/script.h"
 
 #include <fmt/core.h>
 
@@ -7,10 +7,10 @@
 #include <istream>
 #include <system_error>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/sql/syntax/lexer.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {

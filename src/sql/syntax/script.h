@@ -5,7 +5,7 @@
 #include <iosfwd>
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::sql {
 

@@ -1,4 +1,4 @@
-#include "services/sql/syntax/statement.h"
+#include "sql/syntax/statement.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/syntax/expression.h"
+#include "sql/syntax/expression.h"
 
 namespace highwater::sql {
 

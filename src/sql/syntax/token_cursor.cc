@@ -1,11 +1,11 @@
-#include "services/sql/syntax/token_cursor.h"
+#include "sql/syntax/token_cursor.h"
 
 #include <algorithm>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/sql/syntax/parser.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {

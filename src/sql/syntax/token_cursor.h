@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/sql/syntax/lexer.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 

@@ -1,5 +1,5 @@
-#include "foundation/base/nearest_word.h"
-#include "services/sql/syntax/grammar.h"
+#include "common/foundation/base/nearest_word.h"
+#include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
 namespace {

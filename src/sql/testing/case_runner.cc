@@ -1,16 +1,16 @@
-#include "services/sql/testing/case_runner.h"
+#include "sql/testing/case_runner.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/execution/insert.h"
-#include "services/sql/execution/topology.h"
-#include "services/sql/syntax/parser.h"
-#include "services/sql/testing/post_conditions.h"
-#include "services/sql/testing/records.h"
+#include "sql/engine/engine.h"
+#include "sql/execution/insert.h"
+#include "sql/execution/topology.h"
+#include "sql/syntax/parser.h"
+#include "sql/testing/post_conditions.h"
+#include "sql/testing/records.h"
 
 namespace highwater::sql {
 namespace {

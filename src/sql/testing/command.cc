@@ -1,4 +1,4 @@
-#include "services/sql/testing/command.h"
+#include "sql/testing/command.h"
 
 #include <fmt/core.h>
 
@@ -9,9 +9,9 @@
 #include <fstream>
 #include <system_error>
 
-#include "foundation/base/saved_text.h"
-#include "services/sql/syntax/error.h"
-#include "services/sql/testing/case_runner.h"
+#include "common/foundation/base/saved_text.h"
+#include "sql/syntax/error.h"
+#include "sql/testing/case_runner.h"
 
 namespace highwater::sql {
 namespace {

@@ -10,12 +10,12 @@
 #include <set>
 #include <utility>
 
-#include "services/sql/catalog/source.h"
-#include "services/sql/expression/binder.h"
-#include "services/sql/functions/registry.h"
-#include "services/sql/syntax/parser.h"
-#include "services/sql/testing/case_runner.h"
-#include "services/sql/types/json_value.h"
+#include "sql/catalog/source.h"
+#include "sql/expression/binder.h"
+#include "sql/functions/registry.h"
+#include "sql/syntax/parser.h"
+#include "sql/testing/case_runner.h"
+#include "sql/types/json_value.h"
 
 namespace highwater::sql {
 namespace {

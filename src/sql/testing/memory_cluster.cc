@@ -1,7 +1,7 @@
-#include "services/sql/testing/memory_cluster.h"
+#include "sql/testing/memory_cluster.h"
 
-#include "services/sql/engine/with_clause.h"
-#include "services/sql/formats/model.h"
+#include "sql/engine/with_clause.h"
+#include "sql/formats/model.h"
 
 namespace highwater::sql {
 namespace {

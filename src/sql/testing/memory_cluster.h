@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/sql/engine/environment.h"
+#include "sql/engine/environment.h"
 
 namespace highwater::sql {
 

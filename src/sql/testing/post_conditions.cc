@@ -1,9 +1,9 @@
-#include "services/sql/testing/post_conditions.h"
+#include "sql/testing/post_conditions.h"
 
 #include <fmt/core.h>
 #include <re2/re2.h>
 
-#include "services/sql/formats/model.h"
+#include "sql/formats/model.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,8 +1,8 @@
 // Checks a test case's `post`: the sources and topics that exist after its statements.
 #pragma once
 
-#include "services/sql/catalog/catalog.h"
-#include "services/sql/testing/memory_cluster.h"
+#include "sql/catalog/catalog.h"
+#include "sql/testing/memory_cluster.h"
 
 namespace highwater::sql {
 

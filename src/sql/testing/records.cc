@@ -1,10 +1,10 @@
-#include "services/sql/testing/records.h"
+#include "sql/testing/records.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
-#include "foundation/crypto/base64.h"
-#include "services/sql/formats/model.h"
+#include "common/foundation/crypto/base64.h"
+#include "sql/formats/model.h"
 
 namespace highwater::sql {
 namespace {

@@ -1,8 +1,8 @@
 // The records of a test case: serializes inputs and checks outputs, as a producer and a consumer of the topic would.
 #pragma once
 
-#include "services/sql/testing/memory_cluster.h"
-#include "services/sql/testing/value_match.h"
+#include "sql/testing/memory_cluster.h"
+#include "sql/testing/value_match.h"
 
 namespace highwater::sql {
 

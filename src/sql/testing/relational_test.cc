@@ -9,10 +9,10 @@
 #include <random>
 #include <set>
 
-#include "services/sql/engine/engine.h"
-#include "services/sql/execution/topology.h"
-#include "services/sql/syntax/parser.h"
-#include "services/sql/testing/memory_cluster.h"
+#include "sql/engine/engine.h"
+#include "sql/execution/topology.h"
+#include "sql/syntax/parser.h"
+#include "sql/testing/memory_cluster.h"
 
 namespace highwater::sql {
 namespace {

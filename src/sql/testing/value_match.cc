@@ -1,4 +1,4 @@
-#include "services/sql/testing/value_match.h"
+#include "sql/testing/value_match.h"
 
 #include <highwater/serde/codec.h>
 
@@ -6,7 +6,7 @@
 #include <cmath>
 #include <map>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::sql {
 namespace {

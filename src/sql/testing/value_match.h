@@ -3,7 +3,7 @@
 
 #include <highwater/serde/schema.h>
 
-#include "services/sql/catalog/source.h"
+#include "sql/catalog/source.h"
 
 namespace highwater::sql {
 

@@ -1,12 +1,12 @@
-#include "services/sql/types/conversion.h"
+#include "sql/types/conversion.h"
 
 #include <algorithm>
 #include <cmath>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "services/sql/types/type.h"
+#include "common/foundation/base/result.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

@@ -1,10 +1,10 @@
-#include "services/sql/types/json_value.h"
+#include "sql/types/json_value.h"
 
 #include <cmath>
 
-#include "foundation/crypto/base64.h"
-#include "services/datetime/calendar.h"
-#include "services/sql/types/conversion.h"
+#include "common/foundation/crypto/base64.h"
+#include "serde/datetime/calendar.h"
+#include "sql/types/conversion.h"
 
 namespace highwater::sql {
 namespace {

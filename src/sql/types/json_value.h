@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "foundation/json/json.h"
-#include "services/sql/types/type.h"
+#include "common/foundation/json/json.h"
+#include "sql/types/type.h"
 
 namespace highwater::sql {
 

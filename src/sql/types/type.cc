@@ -1,4 +1,4 @@
-#include "services/sql/types/type.h"
+#include "sql/types/type.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <array>
 #include <map>
 
-#include "foundation/base/nearest_word.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::sql {
 namespace {

@@ -6,7 +6,7 @@
 #include <deque>
 #include <map>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/operators/task.h"
 

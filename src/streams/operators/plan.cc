@@ -6,7 +6,7 @@
 #include <numeric>
 #include <set>
 
-#include "foundation/base/nearest_word.h"
+#include "common/foundation/base/nearest_word.h"
 
 namespace highwater::streams {
 namespace {

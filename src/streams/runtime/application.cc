@@ -5,7 +5,7 @@
 #include <list>
 
 #include "client/producer/partitioner.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/runtime/global_tables.h"
 #include "streams/runtime/worker.h"

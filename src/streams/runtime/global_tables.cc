@@ -1,6 +1,6 @@
 #include "streams/runtime/global_tables.h"
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/runtime/interval_timer.h"
 #include "streams/runtime/restorer.h"
 

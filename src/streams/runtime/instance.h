@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "machines/supervisor/supervisor.h"
+#include "common/machines/supervisor/supervisor.h"
 #include "streams/operators/task.h"
 #include "streams/runtime/memory_pool.h"
 #include "streams/runtime/state_directory.h"

@@ -6,7 +6,7 @@
 #include <exception>
 #include <utility>
 
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::streams {
 namespace {

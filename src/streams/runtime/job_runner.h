@@ -7,7 +7,7 @@
 #include <memory>
 #include <optional>
 
-#include "machines/supervisor/supervisor.h"
+#include "common/machines/supervisor/supervisor.h"
 #include "streams/runtime/instance.h"
 
 namespace highwater::streams {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::streams {
 namespace {

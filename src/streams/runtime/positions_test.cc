@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/runtime/interval_timer.h"
 
 namespace highwater::streams {

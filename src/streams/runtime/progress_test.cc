@@ -8,7 +8,7 @@
 #include <list>
 #include <random>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "streams/runtime/repartition_merge.h"
 #include "streams/runtime/subtopology_progress.h"
 #include "streams/runtime/time_header.h"

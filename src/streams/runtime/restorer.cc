@@ -1,6 +1,6 @@
 #include "streams/runtime/restorer.h"
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::streams {
 namespace {

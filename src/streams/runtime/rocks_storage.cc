@@ -13,7 +13,7 @@
 #include <system_error>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::streams {
 namespace {

@@ -6,10 +6,10 @@
 #include <array>
 #include <ranges>
 
-#include "auth/providers/references.h"
 #include "client/cluster/setting_keys.h"
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/whole_number.h"
+#include "common/auth/providers/references.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/whole_number.h"
 #include "streams/operators/plan.h"
 
 namespace highwater::streams {

@@ -10,7 +10,7 @@
 #include <random>
 #include <system_error>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "streams/runtime/topic_history.h"
 
 namespace highwater::streams {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::streams {
 namespace {

@@ -9,8 +9,8 @@
 #include <iterator>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::streams {
 namespace {

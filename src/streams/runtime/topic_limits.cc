@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
-#include "protocol/records/batch_builder.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::streams {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/records/batch_view.h"
+#include "common/protocol/records/batch_view.h"
 #include "streams/state/encoding.h"
 
 namespace highwater::streams {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::streams {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/runtime/plan_routes.h"
 #include "streams/runtime/progress_observer.h"
 #include "streams/runtime/repartition_merge.h"

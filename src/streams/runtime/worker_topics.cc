@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "streams/runtime/worker.h"
 
 namespace highwater::streams {

@@ -2,8 +2,8 @@
 
 #include "client/producer/partitioner.h"
 #include "client/producer/producer_settings.h"
-#include "foundation/base/try.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::streams {
 namespace {

@@ -1,9 +1,9 @@
-#include "tests/golden/check_message.h"
+#include "tests/common/golden/check_message.h"
 
 #include <algorithm>
 #include <cstring>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::golden {
 namespace {

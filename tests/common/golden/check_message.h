@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/golden/subject.h"
+#include "tests/common/golden/subject.h"
 
 namespace highwater::golden {
 

@@ -1,4 +1,4 @@
-#include "tests/golden/golden_lines.h"
+#include "tests/common/golden/golden_lines.h"
 
 #include <algorithm>
 #include <charconv>

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "tests/golden/check_message.h"
-#include "tests/golden/golden_lines.h"
+#include "tests/common/golden/check_message.h"
+#include "tests/common/golden/golden_lines.h"
 
 namespace highwater::golden {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "tests/golden/golden_lines.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "tests/common/golden/golden_lines.h"
 
 namespace highwater::golden {
 

@@ -1,10 +1,10 @@
-#include "tests/golden/value_rule.h"
+#include "tests/common/golden/value_rule.h"
 
 #include <fmt/core.h>
 
 #include <array>
 
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::golden {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/uuid.h"
-#include "foundation/wire/values.h"
+#include "common/foundation/base/uuid.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::golden {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "io/future.h"
-#include "io/task.h"
+#include "common/io/future.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 namespace {

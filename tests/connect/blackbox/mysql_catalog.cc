@@ -5,8 +5,8 @@
 #include <iterator>
 #include <string>
 
-#include "foundation/json/json.h"
-#include "services/connectors/mysql_schema/catalog.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 namespace {
 

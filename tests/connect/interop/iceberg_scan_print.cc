@@ -6,8 +6,8 @@
 #include <iterator>
 #include <numeric>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg_scan/table_snapshot.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/scan/table_snapshot.h"
 
 namespace {
 

@@ -3,9 +3,9 @@
 #include <iostream>
 #include <string>
 
-#include "foundation/json/json.h"
-#include "services/connect/converters/converter.h"
-#include "services/connect/transforms/transform.h"
+#include "common/foundation/json/json.h"
+#include "connect/runtime/converters/converter.h"
+#include "connect/runtime/transforms/transform.h"
 
 namespace highwater::connect {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 #include "serde/avro/container.h"
 #include "serde/avro/resolution.h"
 

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
 #include "serde/parquet/writer.h"
 
 namespace highwater::serde::parquet {

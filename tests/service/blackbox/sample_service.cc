@@ -4,8 +4,8 @@
 #include <atomic>
 #include <stdexcept>
 
-#include "services/cli/endpoint.h"
-#include "services/frame/owner_rights.h"
+#include "cli/service_client/endpoint.h"
+#include "service/host/owner_rights.h"
 
 namespace highwater::services {
 namespace {

@@ -1,4 +1,4 @@
-// services/topic_log against the node that topic_log_test.py starts.
+// service/topic_log against the node that topic_log_test.py starts.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "services/topic_log/topic_log.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::services {
 namespace {

@@ -1,8 +1,8 @@
-#include "engine/coordination/coordination_host.h"
+#include "broker/engine/coordination/coordination_host.h"
 
 #include <utility>
 
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

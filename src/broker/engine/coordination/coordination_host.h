@@ -6,12 +6,12 @@
 #include <map>
 #include <memory>
 
-#include "engine/coordination/group_coordinator.h"
-#include "engine/coordination/held_requests.h"
-#include "engine/coordination/share_coordinator.h"
-#include "engine/coordination/txn_coordinator.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/coordination/group_coordinator.h"
+#include "broker/engine/coordination/held_requests.h"
+#include "broker/engine/coordination/share_coordinator.h"
+#include "broker/engine/coordination/txn_coordinator.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

@@ -1,12 +1,12 @@
-#include "engine/coordination/coordinator.h"
+#include "broker/engine/coordination/coordinator.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "engine/coordination/state_loader.h"
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/coordination/state_loader.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

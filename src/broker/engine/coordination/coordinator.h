@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/state_log.h"
-#include "engine/replication/partition/partition.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "machines/coordination/machine.h"
+#include "broker/engine/coordination/state_log.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

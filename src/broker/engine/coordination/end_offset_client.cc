@@ -1,11 +1,11 @@
-#include "engine/coordination/end_offset_client.h"
+#include "broker/engine/coordination/end_offset_client.h"
 
 #include <map>
 
-#include "engine/quorum/membership/broker_channel.h"
-#include "link/call.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::engine {
 

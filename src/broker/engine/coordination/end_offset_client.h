@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/gathered_calls.h"
-#include "engine/replication/partition/outcomes.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/coordination/gathered_calls.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

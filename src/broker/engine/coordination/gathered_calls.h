@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/coordination/group_coordinator.h"
+#include "broker/engine/coordination/group_coordinator.h"
 
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/share_persister.h"
-#include "io/on_worker.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "common/io/on_worker.h"
 
 namespace highwater::engine {
 

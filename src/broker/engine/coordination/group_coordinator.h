@@ -6,9 +6,9 @@
 #include <map>
 #include <memory>
 
-#include "engine/coordination/coordinator.h"
-#include "engine/coordination/marker.h"
-#include "machines/group/group_machine.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/engine/coordination/marker.h"
+#include "broker/machines/group/group_machine.h"
 
 namespace highwater::engine {
 

@@ -10,16 +10,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/coordinator.h"
-#include "engine/coordination/state_query.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/result.h"
-#include "io/future.h"
-#include "io/task.h"
-#include "machines/group/answers.h"
-#include "machines/group/group_machine.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/engine/coordination/state_query.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/group/answers.h"
+#include "broker/machines/group/group_machine.h"
+#include "common/foundation/base/result.h"
+#include "common/io/future.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/coordination/held_requests.h"
+#include "broker/engine/coordination/held_requests.h"
 
 namespace highwater::engine {
 

@@ -1,6 +1,6 @@
-#include "engine/coordination/marker.h"
+#include "broker/engine/coordination/marker.h"
 
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 

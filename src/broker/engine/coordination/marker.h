@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/coordination/machine.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::engine {
 

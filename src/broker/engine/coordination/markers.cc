@@ -1,11 +1,11 @@
-#include "engine/coordination/markers.h"
+#include "broker/engine/coordination/markers.h"
 
 #include <map>
 #include <utility>
 
-#include "engine/coordination/coordination_host.h"
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

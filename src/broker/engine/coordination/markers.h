@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/txn_peers.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/coordination/txn_peers.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

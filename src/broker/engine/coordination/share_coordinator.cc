@@ -1,9 +1,9 @@
-#include "engine/coordination/share_coordinator.h"
+#include "broker/engine/coordination/share_coordinator.h"
 
 #include <string>
 #include <utility>
 
-#include "machines/share_state/state_machine.h"
+#include "broker/machines/share_state/state_machine.h"
 
 namespace highwater::engine {
 

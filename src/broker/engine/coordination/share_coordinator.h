@@ -7,9 +7,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/coordination/coordinator.h"
-#include "machines/share_state/operations.h"
-#include "machines/share_state/settings.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/machines/share_state/operations.h"
+#include "broker/machines/share_state/settings.h"
 
 namespace highwater::share_state {
 class StateMachine;

@@ -2,8 +2,8 @@
 // Kafka: Persister.
 #pragma once
 
-#include "io/future.h"
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
+#include "common/io/future.h"
 
 namespace highwater::engine {
 

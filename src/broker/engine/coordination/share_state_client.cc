@@ -1,4 +1,4 @@
-#include "engine/coordination/share_state_client.h"
+#include "broker/engine/coordination/share_state_client.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <array>
 #include <utility>
 
-#include "engine/coordination/share_coordinator.h"
-#include "engine/quorum/membership/broker_channel.h"
+#include "broker/engine/coordination/share_coordinator.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
 
 namespace highwater::engine {
 

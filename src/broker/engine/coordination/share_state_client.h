@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/gathered_calls.h"
-#include "engine/coordination/share_persister.h"
-#include "engine/coordination/share_state_requests.h"
-#include "engine/coordination/share_state_router.h"
-#include "link/peers.h"
+#include "broker/engine/coordination/gathered_calls.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/coordination/share_state_requests.h"
+#include "broker/engine/coordination/share_state_router.h"
+#include "common/link/peers.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/coordination/share_state_requests.h"
+#include "broker/engine/coordination/share_state_requests.h"
 
 #include <map>
 #include <string_view>
@@ -6,9 +6,9 @@
 #include <utility>
 #include <variant>
 
-#include "engine/coordination/share_coordinator.h"
-#include "link/call.h"
-#include "machines/share_state/messages.h"
+#include "broker/engine/coordination/share_coordinator.h"
+#include "broker/machines/share_state/messages.h"
+#include "common/link/call.h"
 
 namespace highwater::engine {
 namespace {

@@ -4,10 +4,10 @@
 #include <memory>
 #include <vector>
 
-#include "io/reactor.h"
-#include "io/task.h"
-#include "link/channel.h"
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/link/channel.h"
 
 namespace highwater::engine {
 

@@ -1,7 +1,7 @@
-#include "engine/coordination/share_state_router.h"
+#include "broker/engine/coordination/share_state_router.h"
 
-#include "engine/coordination/coordination_host.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

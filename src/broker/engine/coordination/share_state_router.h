@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/state_home.h"
-#include "io/future.h"
-#include "machines/share_state/operations.h"
+#include "broker/engine/coordination/state_home.h"
+#include "broker/machines/share_state/operations.h"
+#include "common/io/future.h"
 
 namespace highwater::engine {
 

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/coordination/state_partition.h"
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "engine/routing/cores.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/coordination/state_partition.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "broker/engine/routing/cores.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

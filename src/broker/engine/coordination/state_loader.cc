@@ -1,14 +1,14 @@
-#include "engine/coordination/state_loader.h"
+#include "broker/engine/coordination/state_loader.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/partition.h"
-#include "foundation/base/planted.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 

@@ -5,11 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/result.h"
-#include "io/task.h"
-#include "machines/coordination/machine.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/foundation/base/result.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

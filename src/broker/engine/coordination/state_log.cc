@@ -1,11 +1,11 @@
-#include "engine/coordination/state_log.h"
+#include "broker/engine/coordination/state_log.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "engine/replication/partition/partition.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

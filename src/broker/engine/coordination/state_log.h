@@ -15,12 +15,12 @@
 #include <memory>
 #include <vector>
 
-#include "engine/replication/replica_manager/append_calls.h"
-#include "engine/replication/replica_manager/deadlines.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "io/reactor.h"
-#include "machines/coordination/machine.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/io/reactor.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::engine {
 

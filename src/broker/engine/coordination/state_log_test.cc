@@ -1,15 +1,15 @@
 // What a machine writes reaches the disk before its answers leave, and a loader finds it there.
-#include "engine/coordination/state_log.h"
+#include "broker/engine/coordination/state_log.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "engine/coordination/state_loader.h"
-#include "engine/replication/partition/partition.h"
-#include "engine/test_node/test_rig.h"
-#include "io/sim/disk.h"
+#include "broker/engine/coordination/state_loader.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::engine {
 namespace {

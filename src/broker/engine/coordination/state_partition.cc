@@ -1,6 +1,6 @@
-#include "engine/coordination/state_partition.h"
+#include "broker/engine/coordination/state_partition.h"
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/coordination/state_partition.h"
+#include "broker/engine/coordination/state_partition.h"
 
 #include <doctest/doctest.h>
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/coordinator.h"
-#include "engine/coordination/state_home.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/engine/coordination/state_home.h"
 
 namespace highwater::engine {
 

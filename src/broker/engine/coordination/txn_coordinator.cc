@@ -1,11 +1,11 @@
-#include "engine/coordination/txn_coordinator.h"
+#include "broker/engine/coordination/txn_coordinator.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/coordination/markers.h"
-#include "engine/quorum/membership/producer_ids.h"
-#include "engine/replication/partition/leader_lease.h"
+#include "broker/engine/coordination/markers.h"
+#include "broker/engine/quorum/membership/producer_ids.h"
+#include "broker/engine/replication/partition/leader_lease.h"
 
 namespace highwater::engine {
 

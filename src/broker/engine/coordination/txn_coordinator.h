@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/coordinator.h"
-#include "machines/txn/txn_machine.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/machines/txn/txn_machine.h"
 
 namespace highwater::engine {
 

@@ -1,7 +1,7 @@
-#include "engine/coordination/txn_door.h"
+#include "broker/engine/coordination/txn_door.h"
 
-#include "engine/coordination/coordination_host.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/coordinator.h"
-#include "engine/coordination/state_query.h"
-#include "engine/coordination/txn_peers.h"
-#include "io/task.h"
-#include "machines/txn/txn_machine.h"
+#include "broker/engine/coordination/coordinator.h"
+#include "broker/engine/coordination/state_query.h"
+#include "broker/engine/coordination/txn_peers.h"
+#include "broker/machines/txn/txn_machine.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,15 +1,15 @@
-#include "engine/coordination/txn_peers.h"
+#include "broker/engine/coordination/txn_peers.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "engine/quorum/membership/broker_channel.h"
-#include "link/call.h"
-#include "protocol/messages/add_partitions_to_txn_request.h"
-#include "protocol/messages/add_partitions_to_txn_response.h"
-#include "protocol/messages/write_txn_markers_request.h"
-#include "protocol/messages/write_txn_markers_response.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/add_partitions_to_txn_request.h"
+#include "common/protocol/messages/add_partitions_to_txn_response.h"
+#include "common/protocol/messages/write_txn_markers_request.h"
+#include "common/protocol/messages/write_txn_markers_response.h"
 
 namespace highwater::engine {
 

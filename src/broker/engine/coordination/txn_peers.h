@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/gathered_calls.h"
-#include "engine/coordination/marker.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
-#include "machines/txn/transaction.h"
-#include "protocol/api/error_code.h"
+#include "broker/engine/coordination/gathered_calls.h"
+#include "broker/engine/coordination/marker.h"
+#include "broker/machines/txn/transaction.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::engine {
 

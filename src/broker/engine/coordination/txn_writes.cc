@@ -1,11 +1,11 @@
-#include "engine/coordination/txn_writes.h"
+#include "broker/engine/coordination/txn_writes.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "protocol/records/batch_scan.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/txn_door.h"
-#include "engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 

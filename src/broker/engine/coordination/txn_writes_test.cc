@@ -1,5 +1,5 @@
 // What a producer is told whose transaction or connection ends while it writes.
-#include "engine/coordination/txn_writes.h"
+#include "broker/engine/coordination/txn_writes.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/marker.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/coordination/marker.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

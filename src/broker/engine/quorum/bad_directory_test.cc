@@ -3,11 +3,11 @@
 
 #include <string>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/test_lab.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

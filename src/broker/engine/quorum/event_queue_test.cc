@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "engine/quorum/test_lab.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::engine {
 

@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/test_lab.h"
-#include "foundation/base/random.h"
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/messages/describe_quorum_request.h"
+#include "common/protocol/messages/describe_quorum_response.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
 #include <doctest/doctest.h>
 
-#include "engine/quorum/test_lab.h"
-#include "io/linux/paths.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/io/linux/paths.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::engine::lab {
 

@@ -1,20 +1,20 @@
-#include "engine/quorum/quorum.h"
+#include "broker/engine/quorum/quorum.h"
 
 #include <optional>
 #include <utility>
 
-#include "engine/quorum/controller/active_controller.h"
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/controller/voter_changes.h"
-#include "engine/quorum/liveness/liveness_monitor.h"
-#include "engine/quorum/membership/controller_registration.h"
-#include "engine/quorum/membership/controller_router.h"
-#include "engine/quorum/metadata_log/compaction_changes.h"
-#include "engine/quorum/quorum_metrics.h"
-#include "engine/quorum/raft/disk_monitor.h"
-#include "engine/quorum/raft/raft_recovery.h"
-#include "engine/quorum/raft/raft_service.h"
-#include "engine/quorum/raft/replication_loop.h"
+#include "broker/engine/quorum/controller/active_controller.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/controller/voter_changes.h"
+#include "broker/engine/quorum/liveness/liveness_monitor.h"
+#include "broker/engine/quorum/membership/controller_registration.h"
+#include "broker/engine/quorum/membership/controller_router.h"
+#include "broker/engine/quorum/metadata_log/compaction_changes.h"
+#include "broker/engine/quorum/quorum_metrics.h"
+#include "broker/engine/quorum/raft/disk_monitor.h"
+#include "broker/engine/quorum/raft/raft_recovery.h"
+#include "broker/engine/quorum/raft/raft_service.h"
+#include "broker/engine/quorum/raft/replication_loop.h"
 
 namespace highwater::engine {
 

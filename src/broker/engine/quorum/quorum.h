@@ -9,19 +9,19 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/liveness/liveness_options.h"
-#include "engine/quorum/raft/controller_link.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "io/future.h"
-#include "io/task.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/snapshot_rules.h"
-#include "machines/raft/raft.h"
+#include "broker/engine/quorum/liveness/liveness_options.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/future.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/snapshot_rules.h"
 
 namespace highwater::engine {
 

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/quorum/liveness/liveness_options.h"
-#include "engine/quorum/raft/controller_link.h"
-#include "foundation/metrics/histogram.h"
+#include "broker/engine/quorum/liveness/liveness_options.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::engine {
 

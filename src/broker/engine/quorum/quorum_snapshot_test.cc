@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/metadata_log/snapshot_files.h"
-#include "engine/quorum/test_lab.h"
-#include "foundation/base/random.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/metadata_log/snapshot_files.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
-#include "engine/quorum/test_lab.h"
-#include "foundation/base/random.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/quorum.h"
+#include "broker/engine/quorum/quorum.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/test_lab.h"
-#include "foundation/base/random.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -4,14 +4,14 @@
 
 #include <string>
 
-#include "engine/quorum/test_lab.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
-#include "protocol/messages/update_raft_voter_request.h"
-#include "protocol/messages/update_raft_voter_response.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
+#include "common/protocol/messages/update_raft_voter_request.h"
+#include "common/protocol/messages/update_raft_voter_response.h"
 
 namespace highwater::engine {
 

@@ -1,21 +1,21 @@
-#include "engine/quorum/raft/raft_service.h"
+#include "broker/engine/quorum/raft/raft_service.h"
 
 #include <doctest/doctest.h>
 
 #include <utility>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/test_lab.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/begin_quorum_epoch_request.h"
-#include "protocol/messages/begin_quorum_epoch_response.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/fetch_snapshot_request.h"
-#include "protocol/messages/fetch_snapshot_response.h"
-#include "protocol/messages/vote_request.h"
-#include "protocol/messages/vote_response.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/begin_quorum_epoch_request.h"
+#include "common/protocol/messages/begin_quorum_epoch_response.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/fetch_snapshot_request.h"
+#include "common/protocol/messages/fetch_snapshot_response.h"
+#include "common/protocol/messages/vote_request.h"
+#include "common/protocol/messages/vote_response.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

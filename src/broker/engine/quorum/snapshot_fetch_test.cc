@@ -9,22 +9,22 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/raft/raft_service.h"
-#include "engine/quorum/test_lab.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "io/sim/whole.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/begin_quorum_epoch_request.h"
-#include "protocol/messages/begin_quorum_epoch_response.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/fetch_snapshot_request.h"
-#include "protocol/messages/fetch_snapshot_response.h"
-#include "protocol/messages/request_header.h"
-#include "protocol/messages/response_header.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/raft/raft_service.h"
+#include "broker/engine/quorum/test_lab.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/sim/whole.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/begin_quorum_epoch_request.h"
+#include "common/protocol/messages/begin_quorum_epoch_response.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/fetch_snapshot_request.h"
+#include "common/protocol/messages/fetch_snapshot_response.h"
+#include "common/protocol/messages/request_header.h"
+#include "common/protocol/messages/response_header.h"
 
 namespace highwater::engine {
 

@@ -10,20 +10,20 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/membership/broker_lifecycle.h"
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/quorum/membership/producer_ids.h"
-#include "engine/quorum/metadata_log/format.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/quorum/quorum.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/random.h"
-#include "foundation/base/slice.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "broker/engine/quorum/membership/broker_lifecycle.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/quorum/membership/producer_ids.h"
+#include "broker/engine/quorum/metadata_log/format.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/quorum/quorum.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine::lab {
 

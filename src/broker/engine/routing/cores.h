@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/base/ids.h"
-#include "io/future.h"
-#include "io/reactor.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/future.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/routing/cores.h"
+#include "broker/engine/routing/cores.h"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
-#include "engine/share/fetched_batches.h"
+#include "broker/engine/share/fetched_batches.h"
 
 #include <algorithm>
 #include <set>
 
-#include "machines/log/batch_facts.h"
+#include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {
 namespace {

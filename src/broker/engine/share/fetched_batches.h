@@ -5,8 +5,8 @@
 #include <span>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "engine/share/requests.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/share/requests.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
 // Share groups on a tiered topic.
 #include <doctest/doctest.h>
 
-#include "engine/coordination/share_persister.h"
-#include "engine/remote/reads/test_tier.h"
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
-#include "engine/share/share_partitions.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/remote/reads/test_tier.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/share/share_partitions.h"
 
 namespace highwater::engine {
 namespace {

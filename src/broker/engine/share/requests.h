@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/slice.h"
-#include "machines/share/sessions.h"
-#include "machines/share/share_partition.h"
+#include "broker/machines/share/sessions.h"
+#include "broker/machines/share/share_partition.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::engine {
 

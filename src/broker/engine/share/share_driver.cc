@@ -1,11 +1,11 @@
 // The life cycle of a ShareDriver, and its exchanges with the share coordinator.
-#include "engine/share/share_driver.h"
+#include "broker/engine/share/share_driver.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/coordination/share_persister.h"
-#include "engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 namespace {

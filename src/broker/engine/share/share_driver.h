@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/replica_manager/deadlines.h"
-#include "engine/share/requests.h"
-#include "engine/share/share_metrics.h"
-#include "foundation/base/log.h"
-#include "io/wait_group.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/share/requests.h"
+#include "broker/engine/share/share_metrics.h"
+#include "common/foundation/base/log.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 

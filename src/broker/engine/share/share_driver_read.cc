@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/share/fetched_batches.h"
-#include "engine/share/share_driver.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/share/fetched_batches.h"
+#include "broker/engine/share/share_driver.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,6 +1,6 @@
-#include "engine/share/share_leader.h"
+#include "broker/engine/share/share_leader.h"
 
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 namespace {

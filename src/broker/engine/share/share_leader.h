@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/routing/cores.h"
-#include "engine/share/share_driver.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/engine/share/share_driver.h"
 
 namespace highwater::engine {
 

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/metrics/histogram.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::engine {
 

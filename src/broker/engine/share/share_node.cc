@@ -1,7 +1,7 @@
-#include "engine/share/share_node.h"
+#include "broker/engine/share/share_node.h"
 
-#include "engine/share/share_leader.h"
-#include "engine/share/share_partitions.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_partitions.h"
 
 namespace highwater::engine {
 

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/routing/cores.h"
-#include "engine/share/share_metrics.h"
-#include "machines/share/sessions.h"
-#include "machines/share/settings.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/engine/share/share_metrics.h"
+#include "broker/machines/share/sessions.h"
+#include "broker/machines/share/settings.h"
 
 namespace highwater::engine {
 

@@ -1,12 +1,12 @@
-#include "engine/share/share_partitions.h"
+#include "broker/engine/share/share_partitions.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
 
 namespace highwater::engine {
 

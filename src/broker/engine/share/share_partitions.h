@@ -10,11 +10,11 @@
 #include <optional>
 #include <vector>
 
-#include "engine/replication/replica_manager/deadlines.h"
-#include "engine/routing/cores.h"
-#include "engine/share/requests.h"
-#include "foundation/base/log.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/engine/share/requests.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/share/share_partitions.h"
+#include "broker/engine/share/share_partitions.h"
 
 #include <doctest/doctest.h>
 
@@ -8,10 +8,10 @@
 #include <variant>
 #include <vector>
 
-#include "engine/coordination/share_persister.h"
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

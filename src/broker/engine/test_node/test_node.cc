@@ -1,13 +1,13 @@
-#include "engine/test_node/test_node.h"
+#include "broker/engine/test_node/test_node.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "engine/log/dirs/journal_replay.h"
-#include "engine/log/storage/file_names.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 

@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/cleaner/cleaner_slots.h"
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "io/task.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/io/task.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::engine {
 

@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/test_node/test_node.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "broker/engine/test_node/test_node.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "machines/auto_balance/auto_balancer.h"
+#include "broker/machines/auto_balance/auto_balancer.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "machines/controller/partition_change.h"
-#include "machines/controller/reassignment.h"
-#include "machines/controller/replica_placement.h"
+#include "broker/machines/controller/partition_change.h"
+#include "broker/machines/controller/reassignment.h"
+#include "broker/machines/controller/replica_placement.h"
 
 namespace highwater::balance {
 

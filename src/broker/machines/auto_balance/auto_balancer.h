@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "machines/auto_balance/settings.h"
-#include "machines/balance/disk_report.h"
-#include "machines/balance/throttle.h"
+#include "broker/machines/auto_balance/settings.h"
+#include "common/machines/balance/disk_report.h"
+#include "common/machines/balance/throttle.h"
 
 namespace highwater::balance {
 

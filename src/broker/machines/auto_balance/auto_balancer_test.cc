@@ -1,11 +1,11 @@
-#include "machines/auto_balance/auto_balancer.h"
+#include "broker/machines/auto_balance/auto_balancer.h"
 
 #include <algorithm>
 
-#include "machines/auto_balance/batch_records.h"
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
+#include "broker/machines/auto_balance/batch_records.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
 
 namespace highwater::balance {
 namespace {

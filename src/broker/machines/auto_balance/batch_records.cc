@@ -1,18 +1,18 @@
-#include "machines/auto_balance/batch_records.h"
+#include "broker/machines/auto_balance/batch_records.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
-#include "protocol/messages/list_partition_reassignments_request.h"
-#include "protocol/messages/list_partition_reassignments_response.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
+#include "common/protocol/messages/list_partition_reassignments_request.h"
+#include "common/protocol/messages/list_partition_reassignments_response.h"
 
 namespace highwater::balance {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "machines/auto_balance/auto_balancer.h"
-#include "machines/controller/controller.h"
+#include "broker/machines/auto_balance/auto_balancer.h"
+#include "broker/machines/controller/controller.h"
 
 namespace highwater::balance {
 

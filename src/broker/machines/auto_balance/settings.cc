@@ -1,7 +1,7 @@
-#include "machines/auto_balance/settings.h"
+#include "broker/machines/auto_balance/settings.h"
 
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::balance {
 

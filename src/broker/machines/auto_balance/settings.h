@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::balance {
 

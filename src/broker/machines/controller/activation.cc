@@ -1,10 +1,10 @@
-#include "machines/controller/activation.h"
+#include "broker/machines/controller/activation.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "machines/metadata/features.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::controller {
 

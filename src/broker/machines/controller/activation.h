@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/records.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::controller {
 

@@ -1,14 +1,14 @@
-#include "machines/controller/alter_acls.h"
+#include "broker/machines/controller/alter_acls.h"
 
 #include <fmt/format.h>
 
 #include <set>
 #include <utility>
 
-#include "machines/access/acl_decision.h"
-#include "machines/access/acl_filter.h"
-#include "machines/controller/random_id.h"
-#include "protocol/api/acl_names.h"
+#include "broker/machines/controller/random_id.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/machines/access/acl_filter.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::controller {
 namespace {

@@ -3,11 +3,11 @@
 
 #include <cstddef>
 
-#include "machines/controller/controller.h"
-#include "protocol/messages/create_acls_request.h"
-#include "protocol/messages/create_acls_response.h"
-#include "protocol/messages/delete_acls_request.h"
-#include "protocol/messages/delete_acls_response.h"
+#include "broker/machines/controller/controller.h"
+#include "common/protocol/messages/create_acls_request.h"
+#include "common/protocol/messages/create_acls_response.h"
+#include "common/protocol/messages/delete_acls_request.h"
+#include "common/protocol/messages/delete_acls_response.h"
 
 namespace highwater::controller {
 

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/partition_merge.h"
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
+#include "broker/machines/controller/controller.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
+#include "common/machines/metadata/partition_merge.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
 
 namespace highwater::controller {
 

@@ -1,11 +1,11 @@
 // AlterPartition: one case per reason for which a leader's proposal stands or falls.
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::controller {
 namespace {

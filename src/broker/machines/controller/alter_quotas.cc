@@ -6,13 +6,13 @@
 #include <set>
 #include <utility>
 
-#include "machines/configs/java_order.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/quota_keys.h"
-#include "machines/controller/refusals.h"
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/quota_keys.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/machines/configs/java_order.h"
+#include "common/protocol/messages/alter_client_quotas_request.h"
+#include "common/protocol/messages/alter_client_quotas_response.h"
 
 namespace highwater::controller {
 

@@ -5,17 +5,17 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/manual_assignment.h"
-#include "machines/controller/reassignment.h"
-#include "machines/controller/refusals.h"
-#include "machines/metadata/partition_merge.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/list_partition_reassignments_request.h"
-#include "protocol/messages/list_partition_reassignments_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/manual_assignment.h"
+#include "broker/machines/controller/reassignment.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/foundation/base/check.h"
+#include "common/machines/metadata/partition_merge.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/list_partition_reassignments_request.h"
+#include "common/protocol/messages/list_partition_reassignments_response.h"
 
 namespace highwater::controller {
 

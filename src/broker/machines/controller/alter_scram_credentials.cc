@@ -2,13 +2,13 @@
 // goes into any log line. Kafka: ScramControlManager (KIP-554).
 #include <utility>
 
-#include "foundation/crypto/scram.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/refusals.h"
-#include "machines/metadata/features.h"
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/alter_user_scram_credentials_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/foundation/crypto/scram.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/messages/alter_user_scram_credentials_request.h"
+#include "common/protocol/messages/alter_user_scram_credentials_response.h"
 
 namespace highwater::controller {
 

@@ -2,12 +2,12 @@
 // Kafka: ReplicationControlManager.handleAssignReplicasToDirs (KIP-858).
 #include <algorithm>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/metadata/features.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
-#include "protocol/messages/partition_change_record.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
+#include "common/protocol/messages/partition_change_record.h"
 
 namespace highwater::controller {
 

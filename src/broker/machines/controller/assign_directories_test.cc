@@ -1,9 +1,9 @@
 // Brokers with several log directories: where replicas lie, and what the loss of a directory takes along.
-#include "machines/controller/limits.h"
-#include "machines/controller/test_world.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::controller {
 namespace {

@@ -1,7 +1,7 @@
-#include "machines/controller/cluster_index.h"
+#include "broker/machines/controller/cluster_index.h"
 
-#include "machines/controller/reassignment.h"
-#include "machines/controller/topic_names.h"
+#include "broker/machines/controller/reassignment.h"
+#include "broker/machines/controller/topic_names.h"
 
 namespace highwater::controller {
 

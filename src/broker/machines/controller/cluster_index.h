@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::controller {
 

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
 
 namespace highwater::controller {
 namespace {

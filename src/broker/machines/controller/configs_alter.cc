@@ -3,16 +3,16 @@
 
 #include <map>
 
-#include "machines/configs/alter_op.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/java_order.h"
-#include "machines/controller/configs_change.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/refusals.h"
-#include "protocol/messages/alter_configs_request.h"
-#include "protocol/messages/alter_configs_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
+#include "broker/machines/controller/configs_change.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/java_order.h"
+#include "common/protocol/messages/alter_configs_request.h"
+#include "common/protocol/messages/alter_configs_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::controller {
 

@@ -3,11 +3,11 @@
 #include <optional>
 #include <string>
 
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_configs_request.h"
-#include "protocol/messages/alter_configs_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_configs_request.h"
+#include "common/protocol/messages/alter_configs_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::controller {
 namespace {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/refusals.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/refusals.h"
 
 namespace highwater::controller {
 

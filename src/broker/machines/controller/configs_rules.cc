@@ -2,17 +2,17 @@
 // ConfigurationControlManager.validateAlterConfig.
 #include <fmt/core.h>
 
-#include "machines/configs/alter_op.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/resource_rules.h"
-#include "machines/configs/restore_keys.h"
-#include "machines/configs/tiered_topic_rules.h"
-#include "machines/configs/values.h"
-#include "machines/controller/configs_change.h"
-#include "machines/controller/topic_names.h"
-#include "machines/metadata/features.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/mirror.h"
+#include "broker/machines/controller/configs_change.h"
+#include "broker/machines/controller/topic_names.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/resource_rules.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/machines/configs/tiered_topic_rules.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/mirror.h"
 
 namespace highwater::controller {
 

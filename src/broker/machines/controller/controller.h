@@ -11,17 +11,17 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/controller/cluster_index.h"
-#include "machines/controller/delegation_tokens.h"
-#include "machines/controller/heartbeats.h"
-#include "machines/controller/partition_change.h"
-#include "machines/controller/refusals.h"
-#include "machines/controller/unclean_recovery.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
-#include "protocol/messages/fwd.h"
+#include "broker/machines/controller/cluster_index.h"
+#include "broker/machines/controller/delegation_tokens.h"
+#include "broker/machines/controller/heartbeats.h"
+#include "broker/machines/controller/partition_change.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/machines/controller/unclean_recovery.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::liveness {
 struct AcksOneTopics;

@@ -3,20 +3,20 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/allocate_producer_ids_request.h"
-#include "protocol/messages/allocate_producer_ids_response.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
-#include "protocol/messages/unregister_broker_request.h"
-#include "protocol/messages/unregister_broker_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "common/foundation/base/planted.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/allocate_producer_ids_request.h"
+#include "common/protocol/messages/allocate_producer_ids_response.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
+#include "common/protocol/messages/unregister_broker_request.h"
+#include "common/protocol/messages/unregister_broker_response.h"
 
 namespace highwater::controller {
 

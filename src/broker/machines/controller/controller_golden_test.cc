@@ -1,5 +1,5 @@
 // Random lives of a cluster, step by step against what the control managers of Apache's controller answered and wrote
-// (golden/controller/cluster_histories.txt, made by tests/golden/ClusterVectors.java).
+// (golden/controller/cluster_histories.txt, made by tests/common/golden/ClusterVectors.java).
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -10,28 +10,28 @@
 #include <iterator>
 #include <span>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/loader.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
-#include "protocol/messages/create_partitions_request.h"
-#include "protocol/messages/create_partitions_response.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
-#include "protocol/messages/unregister_broker_request.h"
-#include "protocol/messages/unregister_broker_response.h"
+#include "broker/machines/controller/controller.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/machines/metadata/loader.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
+#include "common/protocol/messages/create_partitions_request.h"
+#include "common/protocol/messages/create_partitions_response.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
+#include "common/protocol/messages/unregister_broker_request.h"
+#include "common/protocol/messages/unregister_broker_response.h"
 
 namespace highwater::controller {
 namespace {

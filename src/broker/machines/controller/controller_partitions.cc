@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/configs/values.h"
-#include "machines/controller/configured_value.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/features.h"
+#include "broker/machines/controller/configured_value.h"
+#include "broker/machines/controller/controller.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::controller {
 

@@ -1,22 +1,22 @@
-#include "machines/controller/controller.h"
+#include "broker/machines/controller/controller.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/controller/test_world.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/allocate_producer_ids_request.h"
-#include "protocol/messages/allocate_producer_ids_response.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
-#include "protocol/messages/delete_topics_request.h"
-#include "protocol/messages/delete_topics_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/allocate_producer_ids_request.h"
+#include "common/protocol/messages/allocate_producer_ids_response.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
+#include "common/protocol/messages/delete_topics_request.h"
+#include "common/protocol/messages/delete_topics_response.h"
 
 namespace highwater::controller {
 

@@ -5,14 +5,14 @@
 #include <set>
 #include <utility>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/manual_assignment.h"
-#include "machines/controller/refusals.h"
-#include "machines/controller/replica_placement.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/messages/create_partitions_request.h"
-#include "protocol/messages/create_partitions_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/manual_assignment.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/machines/controller/replica_placement.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/messages/create_partitions_request.h"
+#include "common/protocol/messages/create_partitions_response.h"
 
 namespace highwater::controller {
 

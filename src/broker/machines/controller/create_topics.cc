@@ -5,18 +5,18 @@
 #include <set>
 #include <utility>
 
-#include "machines/configs/restore_keys.h"
-#include "machines/configs/tiered_topic_rules.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/random_id.h"
-#include "machines/controller/topic_names.h"
-#include "machines/controller/wanted_topic.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/mirror.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/random_id.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/machines/controller/wanted_topic.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/machines/configs/tiered_topic_rules.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::controller {
 

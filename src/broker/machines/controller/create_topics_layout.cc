@@ -4,13 +4,13 @@
 #include <charconv>
 #include <utility>
 
-#include "machines/configs/config_table.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/manual_assignment.h"
-#include "machines/controller/replica_placement.h"
-#include "machines/controller/wanted_topic.h"
-#include "protocol/api/config_source.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/manual_assignment.h"
+#include "broker/machines/controller/replica_placement.h"
+#include "broker/machines/controller/wanted_topic.h"
+#include "common/machines/configs/config_table.h"
+#include "common/protocol/api/config_source.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::controller {
 

@@ -1,18 +1,18 @@
-#include "machines/controller/delegation_tokens.h"
+#include "broker/machines/controller/delegation_tokens.h"
 
 #include <algorithm>
 
-#include "foundation/crypto/delegation_token.h"
-#include "machines/configs/values.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/random_id.h"
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/create_delegation_token_request.h"
-#include "protocol/messages/create_delegation_token_response.h"
-#include "protocol/messages/expire_delegation_token_request.h"
-#include "protocol/messages/expire_delegation_token_response.h"
-#include "protocol/messages/renew_delegation_token_request.h"
-#include "protocol/messages/renew_delegation_token_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/random_id.h"
+#include "common/foundation/crypto/delegation_token.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/create_delegation_token_request.h"
+#include "common/protocol/messages/create_delegation_token_response.h"
+#include "common/protocol/messages/expire_delegation_token_request.h"
+#include "common/protocol/messages/expire_delegation_token_response.h"
+#include "common/protocol/messages/renew_delegation_token_request.h"
+#include "common/protocol/messages/renew_delegation_token_response.h"
 
 namespace highwater::controller {
 namespace {

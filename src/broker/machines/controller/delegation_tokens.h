@@ -9,14 +9,14 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::controller {
 

@@ -2,12 +2,12 @@
 #include <string>
 #include <utility>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/refusals.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/delete_topics_request.h"
-#include "protocol/messages/delete_topics_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/delete_topics_request.h"
+#include "common/protocol/messages/delete_topics_response.h"
 
 namespace highwater::controller {
 

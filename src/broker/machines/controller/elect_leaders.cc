@@ -3,11 +3,11 @@
 
 #include <utility>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/refusals.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
 
 namespace highwater::controller {
 

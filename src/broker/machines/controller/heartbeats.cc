@@ -1,8 +1,8 @@
-#include "machines/controller/heartbeats.h"
+#include "broker/machines/controller/heartbeats.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::controller {
 

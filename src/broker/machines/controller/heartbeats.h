@@ -17,8 +17,8 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::controller {
 

@@ -1,12 +1,12 @@
-#include "machines/controller/isr_departures.h"
+#include "broker/machines/controller/isr_departures.h"
 
 #include <algorithm>
 #include <ranges>
 #include <string>
 #include <utility>
 
-#include "machines/controller/configured_value.h"
-#include "machines/metadata/fsync_feature.h"
+#include "broker/machines/controller/configured_value.h"
+#include "common/machines/metadata/fsync_feature.h"
 
 namespace highwater::controller {
 

@@ -8,8 +8,8 @@
 #include <span>
 #include <vector>
 
-#include "machines/controller/partition_change.h"
-#include "machines/metadata/delta.h"
+#include "broker/machines/controller/partition_change.h"
+#include "common/machines/metadata/delta.h"
 
 namespace highwater::controller {
 

@@ -1,4 +1,4 @@
-#include "machines/controller/longest_log.h"
+#include "broker/machines/controller/longest_log.h"
 
 #include <algorithm>
 #include <optional>

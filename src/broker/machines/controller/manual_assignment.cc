@@ -1,11 +1,11 @@
-#include "machines/controller/manual_assignment.h"
+#include "broker/machines/controller/manual_assignment.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "machines/controller/replica_placement.h"
+#include "broker/machines/controller/replica_placement.h"
 
 namespace highwater::controller {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::controller {
 

@@ -1,13 +1,13 @@
-#include "machines/controller/partition_change.h"
+#include "broker/machines/controller/partition_change.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "machines/controller/reassignment.h"
-#include "machines/controller/replica_placement.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/partition_merge.h"
+#include "broker/machines/controller/reassignment.h"
+#include "broker/machines/controller/replica_placement.h"
+#include "common/foundation/base/planted.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/partition_merge.h"
 
 namespace highwater::controller {
 

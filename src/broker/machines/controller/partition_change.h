@@ -9,9 +9,9 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::controller {
 

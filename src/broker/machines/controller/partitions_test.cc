@@ -1,18 +1,18 @@
 // CreatePartitions, ElectLeaders, reassignments and the departure of a broker.
 #include <doctest/doctest.h>
 
-#include "machines/controller/reassignment.h"
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "protocol/messages/create_partitions_request.h"
-#include "protocol/messages/create_partitions_response.h"
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
-#include "protocol/messages/list_partition_reassignments_request.h"
-#include "protocol/messages/list_partition_reassignments_response.h"
-#include "protocol/messages/unregister_broker_request.h"
-#include "protocol/messages/unregister_broker_response.h"
+#include "broker/machines/controller/reassignment.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
+#include "common/protocol/messages/create_partitions_request.h"
+#include "common/protocol/messages/create_partitions_response.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
+#include "common/protocol/messages/list_partition_reassignments_request.h"
+#include "common/protocol/messages/list_partition_reassignments_response.h"
+#include "common/protocol/messages/unregister_broker_request.h"
+#include "common/protocol/messages/unregister_broker_response.h"
 
 namespace highwater::controller {
 

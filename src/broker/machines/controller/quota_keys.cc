@@ -1,4 +1,4 @@
-#include "machines/controller/quota_keys.h"
+#include "broker/machines/controller/quota_keys.h"
 
 #include <fmt/core.h>
 
@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "machines/quota/numeric_address.h"
+#include "broker/machines/quota/numeric_address.h"
 
 namespace highwater::controller {
 

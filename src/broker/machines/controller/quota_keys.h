@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::controller {
 

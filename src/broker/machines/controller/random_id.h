@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "foundation/base/random.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::controller {
 

@@ -1,9 +1,9 @@
-#include "machines/controller/reassignment.h"
+#include "broker/machines/controller/reassignment.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::controller {
 

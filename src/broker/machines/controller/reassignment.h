@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::controller {
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "machines/controller/limits.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
+#include "broker/machines/controller/limits.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::controller {
 

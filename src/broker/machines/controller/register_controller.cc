@@ -1,12 +1,12 @@
-#include "machines/controller/register_controller.h"
+#include "broker/machines/controller/register_controller.h"
 
 #include <string>
 
-#include "machines/controller/refusals.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/messages/controller_registration_request.h"
-#include "protocol/messages/controller_registration_response.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/messages/controller_registration_request.h"
+#include "common/protocol/messages/controller_registration_response.h"
 
 namespace highwater::controller {
 

@@ -2,7 +2,7 @@
 // ClusterControlManager.registerController.
 #pragma once
 
-#include "machines/controller/controller.h"
+#include "broker/machines/controller/controller.h"
 
 namespace highwater::controller {
 

@@ -1,8 +1,8 @@
-#include "machines/controller/register_controller.h"
+#include "broker/machines/controller/register_controller.h"
 
-#include "machines/controller/test_world.h"
-#include "protocol/messages/controller_registration_request.h"
-#include "protocol/messages/controller_registration_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/controller_registration_request.h"
+#include "common/protocol/messages/controller_registration_response.h"
 
 namespace highwater::controller {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/controller/replica_placement.h"
+#include "broker/machines/controller/replica_placement.h"
 
 #include <fmt/core.h>
 

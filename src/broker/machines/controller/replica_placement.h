@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/random.h"
-#include "foundation/base/result.h"
-#include "machines/controller/heartbeats.h"
-#include "machines/metadata/image.h"
+#include "broker/machines/controller/heartbeats.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::controller {
 

@@ -1,10 +1,10 @@
 // Where the replicas of new partitions go when brokers are in racks.
-#include "machines/controller/replica_placement.h"
+#include "broker/machines/controller/replica_placement.h"
 
 #include <set>
 #include <string>
 
-#include "machines/controller/test_world.h"
+#include "broker/machines/controller/test_world.h"
 
 namespace highwater::controller {
 namespace {

@@ -4,14 +4,14 @@
 #include <cmath>
 #include <limits>
 
-#include "machines/controller/quota_keys.h"
-#include "machines/controller/test_world.h"
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/alter_user_scram_credentials_response.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
+#include "broker/machines/controller/quota_keys.h"
+#include "broker/machines/controller/test_world.h"
+#include "common/protocol/messages/alter_client_quotas_request.h"
+#include "common/protocol/messages/alter_client_quotas_response.h"
+#include "common/protocol/messages/alter_user_scram_credentials_request.h"
+#include "common/protocol/messages/alter_user_scram_credentials_response.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
 
 namespace highwater::controller {
 

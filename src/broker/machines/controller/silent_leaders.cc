@@ -1,7 +1,7 @@
 // A silent broker that leads partitions with acks=1 writes may hold the only copy of acknowledged records. It is not
 // fenced before its session ends, and loses only its other partitions.
-#include "machines/controller/controller.h"
-#include "machines/liveness/lease_request.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/liveness/lease_request.h"
 
 namespace highwater::controller {
 

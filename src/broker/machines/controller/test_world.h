@@ -7,17 +7,17 @@
 #include <utility>
 #include <vector>
 
-#include "machines/controller/activation.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/loader.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
+#include "broker/machines/controller/activation.h"
+#include "broker/machines/controller/controller.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/loader.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::controller::world {
 

@@ -1,10 +1,10 @@
-#include "machines/controller/topic_names.h"
+#include "broker/machines/controller/topic_names.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "machines/controller/limits.h"
+#include "broker/machines/controller/limits.h"
 
 namespace highwater::controller {
 

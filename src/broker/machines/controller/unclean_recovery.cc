@@ -1,4 +1,4 @@
-#include "machines/controller/unclean_recovery.h"
+#include "broker/machines/controller/unclean_recovery.h"
 
 #include <algorithm>
 #include <utility>

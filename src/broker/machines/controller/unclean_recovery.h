@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "machines/controller/cluster_index.h"
-#include "machines/controller/isr_departures.h"
-#include "machines/controller/longest_log.h"
-#include "machines/controller/partition_change.h"
+#include "broker/machines/controller/cluster_index.h"
+#include "broker/machines/controller/isr_departures.h"
+#include "broker/machines/controller/longest_log.h"
+#include "broker/machines/controller/partition_change.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::controller {
 

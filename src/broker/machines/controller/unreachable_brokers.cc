@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/controller/controller.h"
-#include "machines/liveness/lease_request.h"
-#include "machines/metadata/features.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/liveness/lease_request.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::controller {
 

@@ -1,4 +1,4 @@
-#include "machines/controller/test_world.h"
+#include "broker/machines/controller/test_world.h"
 
 namespace highwater::controller {
 namespace {

@@ -5,13 +5,13 @@
 #include <map>
 #include <utility>
 
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/refusals.h"
-#include "machines/metadata/unstable_features.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/unstable_features.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
 
 namespace highwater::controller {
 

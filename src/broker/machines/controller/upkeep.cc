@@ -3,8 +3,8 @@
 // Kafka: maybeFenceOneStaleBroker, maybeBalancePartitionLeaders, maybeElectUncleanLeaders of ReplicationControlManager.
 #include <algorithm>
 
-#include "machines/controller/controller.h"
-#include "machines/controller/limits.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/limits.h"
 
 namespace highwater::controller {
 

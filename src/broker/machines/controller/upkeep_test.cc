@@ -1,8 +1,8 @@
 // What the controller does by itself: whom it takes for dead and when, and the elections that nobody asked for.
-#include "machines/controller/test_world.h"
-#include "machines/liveness/lease_request.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
+#include "broker/machines/controller/test_world.h"
+#include "broker/machines/liveness/lease_request.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::controller {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "machines/controller/controller.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
+#include "broker/machines/controller/controller.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
 
 namespace highwater::controller {
 

@@ -14,10 +14,10 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::coordination {
 

@@ -1,4 +1,4 @@
-#include "machines/coordination/state_records.h"
+#include "broker/machines/coordination/state_records.h"
 
 namespace highwater::coordination {
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "machines/coordination/machine.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::coordination {
 

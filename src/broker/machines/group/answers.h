@@ -7,22 +7,22 @@
 #include <variant>
 #include <vector>
 
-#include "machines/coordination/machine.h"
-#include "machines/group/topic_patterns.h"
-#include "protocol/messages/alter_share_group_offsets_response.h"
-#include "protocol/messages/consumer_group_heartbeat_response.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/delete_groups_response.h"
-#include "protocol/messages/delete_share_group_offsets_response.h"
-#include "protocol/messages/heartbeat_response.h"
-#include "protocol/messages/join_group_response.h"
-#include "protocol/messages/leave_group_response.h"
-#include "protocol/messages/offset_commit_response.h"
-#include "protocol/messages/offset_delete_response.h"
-#include "protocol/messages/share_group_heartbeat_response.h"
-#include "protocol/messages/streams_group_heartbeat_response.h"
-#include "protocol/messages/sync_group_response.h"
-#include "protocol/messages/txn_offset_commit_response.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/group/topic_patterns.h"
+#include "common/protocol/messages/alter_share_group_offsets_response.h"
+#include "common/protocol/messages/consumer_group_heartbeat_response.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/delete_groups_response.h"
+#include "common/protocol/messages/delete_share_group_offsets_response.h"
+#include "common/protocol/messages/heartbeat_response.h"
+#include "common/protocol/messages/join_group_response.h"
+#include "common/protocol/messages/leave_group_response.h"
+#include "common/protocol/messages/offset_commit_response.h"
+#include "common/protocol/messages/offset_delete_response.h"
+#include "common/protocol/messages/share_group_heartbeat_response.h"
+#include "common/protocol/messages/streams_group_heartbeat_response.h"
+#include "common/protocol/messages/sync_group_response.h"
+#include "common/protocol/messages/txn_offset_commit_response.h"
 
 namespace highwater::group {
 

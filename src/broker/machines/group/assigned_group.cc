@@ -1,9 +1,9 @@
-#include "machines/group/assigned_group.h"
+#include "broker/machines/group/assigned_group.h"
 
 #include <fmt/format.h>
 
-#include "protocol/messages/share_group_member_metadata_key.h"
-#include "protocol/messages/share_group_metadata_key.h"
+#include "common/protocol/messages/share_group_member_metadata_key.h"
+#include "common/protocol/messages/share_group_metadata_key.h"
 
 namespace highwater::group {
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "machines/group/book.h"
-#include "machines/group/group.h"
-#include "machines/group/refusal.h"
+#include "broker/machines/group/book.h"
+#include "broker/machines/group/group.h"
+#include "broker/machines/group/refusal.h"
 
 namespace highwater::group {
 

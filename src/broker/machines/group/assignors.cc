@@ -1,11 +1,11 @@
-#include "machines/group/assignors.h"
+#include "broker/machines/group/assignors.h"
 
 #include <algorithm>
 #include <numeric>
 #include <tuple>
 #include <utility>
 
-#include "machines/group/uniform_assignor.h"
+#include "broker/machines/group/uniform_assignor.h"
 
 namespace highwater::group {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/group/partitions.h"
+#include "broker/machines/group/partitions.h"
 
 namespace highwater::group {
 

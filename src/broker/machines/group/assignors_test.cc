@@ -1,12 +1,12 @@
-#include "machines/group/assignors.h"
+#include "broker/machines/group/assignors.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/random.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::group {
 namespace {

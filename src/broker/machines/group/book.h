@@ -10,14 +10,14 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/random.h"
-#include "machines/group/answers.h"
-#include "machines/group/group.h"
-#include "machines/group/member_log.h"
-#include "machines/group/settings.h"
-#include "machines/group/timers.h"
-#include "machines/metadata/image.h"
+#include "broker/machines/group/answers.h"
+#include "broker/machines/group/group.h"
+#include "broker/machines/group/member_log.h"
+#include "broker/machines/group/settings.h"
+#include "broker/machines/group/timers.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::group {
 

@@ -4,10 +4,10 @@
 
 #include <set>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/test_classic.h"
-#include "protocol/messages/group_metadata_key.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/test_classic.h"
+#include "common/protocol/messages/group_metadata_key.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -1,5 +1,5 @@
 // Random histories of a classic group, step by step against what Apache's group coordinator answered and wrote
-// (golden/group/classic_histories.txt, made by tests/golden/ClassicGroupVectors.java).
+// (golden/group/classic_histories.txt, made by tests/common/golden/ClassicGroupVectors.java).
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -7,13 +7,13 @@
 #include <iterator>
 #include <set>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "machines/coordination/state_records.h"
-#include "machines/group/test_classic.h"
-#include "machines/group/test_history.h"
-#include "protocol/messages/group_metadata_key.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/test_classic.h"
+#include "broker/machines/group/test_history.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/group_metadata_key.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -1,16 +1,16 @@
-#include "machines/group/classic_group.h"
+#include "broker/machines/group/classic_group.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "foundation/wire/reader.h"
-#include "machines/configs/java_order.h"
-#include "machines/coordination/state_records.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
-#include "protocol/messages/group_metadata_key.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
+#include "common/foundation/wire/reader.h"
+#include "common/machines/configs/java_order.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
+#include "common/protocol/messages/group_metadata_key.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -13,11 +13,11 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/time.h"
-#include "machines/coordination/machine.h"
-#include "machines/group/group.h"
-#include "protocol/messages/describe_groups_response.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/group/group.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/messages/describe_groups_response.h"
 
 namespace highwater::group {
 

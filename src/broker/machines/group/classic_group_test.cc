@@ -1,11 +1,11 @@
-#include "machines/group/classic_group.h"
+#include "broker/machines/group/classic_group.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/test_classic.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/test_classic.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "machines/group/book.h"
-#include "protocol/messages/describe_groups_response.h"
-#include "protocol/messages/fwd.h"
+#include "broker/machines/group/book.h"
+#include "common/protocol/messages/describe_groups_response.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::group {
 

@@ -4,12 +4,12 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/wire/form.h"
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/limits.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/join_group_request.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/limits.h"
+#include "common/foundation/wire/form.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/join_group_request.h"
 
 namespace highwater::group {
 

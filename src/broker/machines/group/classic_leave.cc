@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/id_list.h"
-#include "protocol/messages/leave_group_request.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/id_list.h"
+#include "common/protocol/messages/leave_group_request.h"
 
 namespace highwater::group {
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "machines/group/test_classic.h"
+#include "broker/machines/group/test_classic.h"
 
 namespace highwater::group {
 namespace {

@@ -4,11 +4,11 @@
 
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "protocol/messages/group_metadata_key.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/messages/group_metadata_key.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/id_list.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/id_list.h"
 
 namespace highwater::group {
 

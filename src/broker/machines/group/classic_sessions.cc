@@ -3,10 +3,10 @@
 
 #include <utility>
 
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/limits.h"
-#include "protocol/messages/heartbeat_request.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/limits.h"
+#include "common/protocol/messages/heartbeat_request.h"
 
 namespace highwater::group {
 

@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/test_classic.h"
-#include "protocol/messages/group_metadata_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/test_classic.h"
+#include "common/protocol/messages/group_metadata_value.h"
 
 namespace highwater::group {
 namespace {

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_groups.h"
-#include "machines/group/consumer_protocol.h"
-#include "machines/group/consumer_records.h"
-#include "machines/group/limits.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/sync_group_request.h"
+#include "broker/machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_protocol.h"
+#include "broker/machines/group/consumer_records.h"
+#include "broker/machines/group/limits.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/sync_group_request.h"
 
 namespace highwater::group {
 

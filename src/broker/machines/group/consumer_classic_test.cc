@@ -1,9 +1,9 @@
 // Members with the classic protocol in consumer groups, and groups that move from one protocol to the other.
 #include <doctest/doctest.h>
 
-#include "machines/group/consumer_protocol.h"
-#include "machines/group/limits.h"
-#include "machines/group/test_consumers.h"
+#include "broker/machines/group/consumer_protocol.h"
+#include "broker/machines/group/limits.h"
+#include "broker/machines/group/test_consumers.h"
 
 namespace highwater::group {
 namespace {

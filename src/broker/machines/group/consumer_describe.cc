@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_groups.h"
 
 namespace highwater::group {
 

@@ -1,5 +1,5 @@
 // Random histories of consumer groups, step by step against what Apache's group coordinator answered and wrote
-// (golden/group/consumer_histories.txt, made by tests/golden/ConsumerGroupVectors.java).
+// (golden/group/consumer_histories.txt, made by tests/common/golden/ConsumerGroupVectors.java).
 #include <doctest/doctest.h>
 
 #include <charconv>
@@ -11,16 +11,16 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "machines/group/group_machine.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "protocol/messages/consumer_group_heartbeat_request.h"
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/sync_group_request.h"
+#include "broker/machines/group/group_machine.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/sync_group_request.h"
 
 namespace highwater::group {
 namespace {

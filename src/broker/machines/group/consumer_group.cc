@@ -1,16 +1,16 @@
-#include "machines/group/consumer_group.h"
+#include "broker/machines/group/consumer_group.h"
 
 #include <algorithm>
 
-#include "machines/coordination/state_records.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/consumer_group_current_member_assignment_key.h"
-#include "protocol/messages/consumer_group_member_metadata_key.h"
-#include "protocol/messages/consumer_group_metadata_key.h"
-#include "protocol/messages/consumer_group_partition_metadata_key.h"
-#include "protocol/messages/consumer_group_regular_expression_key.h"
-#include "protocol/messages/consumer_group_target_assignment_member_key.h"
-#include "protocol/messages/consumer_group_target_assignment_metadata_key.h"
+#include "broker/machines/coordination/state_records.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/consumer_group_current_member_assignment_key.h"
+#include "common/protocol/messages/consumer_group_member_metadata_key.h"
+#include "common/protocol/messages/consumer_group_metadata_key.h"
+#include "common/protocol/messages/consumer_group_partition_metadata_key.h"
+#include "common/protocol/messages/consumer_group_regular_expression_key.h"
+#include "common/protocol/messages/consumer_group_target_assignment_member_key.h"
+#include "common/protocol/messages/consumer_group_target_assignment_metadata_key.h"
 
 namespace highwater::group {
 

@@ -20,10 +20,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/group/classic_group.h"
-#include "machines/group/group.h"
-#include "machines/group/partitions.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/group.h"
+#include "broker/machines/group/partitions.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::group {
 

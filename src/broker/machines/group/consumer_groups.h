@@ -14,18 +14,18 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/assignors.h"
-#include "machines/group/book.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/consumer_group.h"
-#include "machines/group/reconcile.h"
-#include "machines/group/refusal.h"
-#include "machines/group/topic_hashes.h"
-#include "machines/group/topic_patterns.h"
-#include "protocol/messages/consumer_group_describe_response.h"
-#include "protocol/messages/fwd.h"
-#include "protocol/messages/leave_group_request.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/assignors.h"
+#include "broker/machines/group/book.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/consumer_group.h"
+#include "broker/machines/group/reconcile.h"
+#include "broker/machines/group/refusal.h"
+#include "broker/machines/group/topic_hashes.h"
+#include "broker/machines/group/topic_patterns.h"
+#include "common/protocol/messages/consumer_group_describe_response.h"
+#include "common/protocol/messages/fwd.h"
+#include "common/protocol/messages/leave_group_request.h"
 
 namespace highwater::group {
 

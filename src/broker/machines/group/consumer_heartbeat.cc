@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_groups.h"
-#include "machines/group/consumer_records.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/consumer_group_current_member_assignment_key.h"
-#include "protocol/messages/consumer_group_heartbeat_request.h"
+#include "broker/machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_records.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/consumer_group_current_member_assignment_key.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
 
 namespace highwater::group {
 

@@ -1,7 +1,7 @@
 // The way of members through a consumer group: join, get partitions, hand them on, leave.
 #include <doctest/doctest.h>
 
-#include "machines/group/test_consumers.h"
+#include "broker/machines/group/test_consumers.h"
 
 namespace highwater::group {
 namespace {

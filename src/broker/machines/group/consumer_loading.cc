@@ -1,17 +1,17 @@
 #include <utility>
 
-#include "machines/group/consumer_groups.h"
-#include "machines/group/consumer_records.h"
-#include "protocol/messages/consumer_group_current_member_assignment_key.h"
-#include "protocol/messages/consumer_group_member_metadata_key.h"
-#include "protocol/messages/consumer_group_metadata_key.h"
-#include "protocol/messages/consumer_group_metadata_value.h"
-#include "protocol/messages/consumer_group_partition_metadata_key.h"
-#include "protocol/messages/consumer_group_partition_metadata_value.h"
-#include "protocol/messages/consumer_group_regular_expression_key.h"
-#include "protocol/messages/consumer_group_target_assignment_member_key.h"
-#include "protocol/messages/consumer_group_target_assignment_metadata_key.h"
-#include "protocol/messages/consumer_group_target_assignment_metadata_value.h"
+#include "broker/machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_records.h"
+#include "common/protocol/messages/consumer_group_current_member_assignment_key.h"
+#include "common/protocol/messages/consumer_group_member_metadata_key.h"
+#include "common/protocol/messages/consumer_group_metadata_key.h"
+#include "common/protocol/messages/consumer_group_metadata_value.h"
+#include "common/protocol/messages/consumer_group_partition_metadata_key.h"
+#include "common/protocol/messages/consumer_group_partition_metadata_value.h"
+#include "common/protocol/messages/consumer_group_regular_expression_key.h"
+#include "common/protocol/messages/consumer_group_target_assignment_member_key.h"
+#include "common/protocol/messages/consumer_group_target_assignment_metadata_key.h"
+#include "common/protocol/messages/consumer_group_target_assignment_metadata_value.h"
 
 namespace highwater::group {
 

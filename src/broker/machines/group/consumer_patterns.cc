@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_groups.h"
-#include "machines/group/consumer_records.h"
-#include "protocol/messages/consumer_group_heartbeat_request.h"
-#include "protocol/messages/consumer_group_metadata_key.h"
-#include "protocol/messages/consumer_group_metadata_value.h"
-#include "protocol/messages/consumer_group_regular_expression_key.h"
+#include "broker/machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_records.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/consumer_group_metadata_key.h"
+#include "common/protocol/messages/consumer_group_metadata_value.h"
+#include "common/protocol/messages/consumer_group_regular_expression_key.h"
 
 namespace highwater::group {
 

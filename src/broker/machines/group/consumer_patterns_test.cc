@@ -1,7 +1,7 @@
 // Subscriptions by regular expression: a worker resolves them, and the group hears of what it found.
 #include <doctest/doctest.h>
 
-#include "machines/group/test_consumers.h"
+#include "broker/machines/group/test_consumers.h"
 
 namespace highwater::group {
 namespace {

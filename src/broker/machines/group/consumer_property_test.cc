@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "machines/group/test_consumers.h"
+#include "broker/machines/group/test_consumers.h"
 
 namespace highwater::group {
 namespace {

@@ -1,9 +1,9 @@
-#include "machines/group/consumer_protocol.h"
+#include "broker/machines/group/consumer_protocol.h"
 
 #include <algorithm>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::group {
 

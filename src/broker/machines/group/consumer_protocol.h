@@ -6,11 +6,11 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "machines/group/partitions.h"
-#include "machines/metadata/image.h"
-#include "protocol/messages/consumer_protocol_assignment.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
+#include "broker/machines/group/partitions.h"
+#include "common/foundation/base/bytes.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/messages/consumer_protocol_assignment.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
 
 namespace highwater::group {
 

@@ -1,4 +1,4 @@
-#include "machines/group/consumer_records.h"
+#include "broker/machines/group/consumer_records.h"
 
 #include <algorithm>
 

@@ -2,11 +2,11 @@
 // borrow from what they are made of. Kafka: GroupCoordinatorRecordHelpers, ConsumerGroupMember.Builder.updateWith.
 #pragma once
 
-#include "machines/group/consumer_group.h"
-#include "protocol/messages/consumer_group_current_member_assignment_value.h"
-#include "protocol/messages/consumer_group_member_metadata_value.h"
-#include "protocol/messages/consumer_group_regular_expression_value.h"
-#include "protocol/messages/consumer_group_target_assignment_member_value.h"
+#include "broker/machines/group/consumer_group.h"
+#include "common/protocol/messages/consumer_group_current_member_assignment_value.h"
+#include "common/protocol/messages/consumer_group_member_metadata_value.h"
+#include "common/protocol/messages/consumer_group_regular_expression_value.h"
+#include "common/protocol/messages/consumer_group_target_assignment_member_value.h"
 
 namespace highwater::group {
 

@@ -1,7 +1,7 @@
 // Static members (KIP-345) of consumer groups: a process that comes back with its instance id gets its partitions back.
 #include <doctest/doctest.h>
 
-#include "machines/group/test_consumers.h"
+#include "broker/machines/group/test_consumers.h"
 
 namespace highwater::group {
 namespace {

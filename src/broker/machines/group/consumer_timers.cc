@@ -1,4 +1,4 @@
-#include "machines/group/consumer_groups.h"
+#include "broker/machines/group/consumer_groups.h"
 
 namespace highwater::group {
 

@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/uuid.h"
-#include "machines/coordination/machine.h"
-#include "machines/coordination/state_records.h"
-#include "protocol/api/error_code.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/coordination/state_records.h"
+#include "common/foundation/base/uuid.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::group {
 

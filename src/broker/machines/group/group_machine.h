@@ -12,16 +12,16 @@
 #include <utility>
 #include <vector>
 
-#include "machines/group/book.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/consumer_groups.h"
-#include "machines/group/offsets.h"
-#include "machines/group/share_state_job.h"
-#include "protocol/messages/describe_groups_response.h"
-#include "protocol/messages/fwd.h"
-#include "protocol/messages/list_groups_response.h"
-#include "protocol/messages/share_group_describe_response.h"
-#include "protocol/messages/streams_group_describe_response.h"
+#include "broker/machines/group/book.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/consumer_groups.h"
+#include "broker/machines/group/offsets.h"
+#include "broker/machines/group/share_state_job.h"
+#include "common/protocol/messages/describe_groups_response.h"
+#include "common/protocol/messages/fwd.h"
+#include "common/protocol/messages/list_groups_response.h"
+#include "common/protocol/messages/share_group_describe_response.h"
+#include "common/protocol/messages/streams_group_describe_response.h"
 
 namespace highwater::group {
 

@@ -1,8 +1,8 @@
-#include "machines/group/group_machine.h"
+#include "broker/machines/group/group_machine.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/group/test_machine.h"
+#include "broker/machines/group/test_machine.h"
 
 namespace highwater::group {
 namespace {

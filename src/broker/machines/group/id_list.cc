@@ -1,4 +1,4 @@
-#include "machines/group/id_list.h"
+#include "broker/machines/group/id_list.h"
 
 #include <fmt/format.h>
 

@@ -5,12 +5,12 @@
 #include <memory>
 #include <string>
 
-#include "foundation/base/check.h"
-#include "machines/group/group_machine.h"
-#include "protocol/messages/consumer_group_heartbeat_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/offset_fetch_request.h"
+#include "broker/machines/group/group_machine.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_fetch_request.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,4 +1,4 @@
-#include "machines/group/member_log.h"
+#include "broker/machines/group/member_log.h"
 
 #include <fmt/format.h>
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::group {
 

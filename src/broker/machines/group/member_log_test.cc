@@ -1,8 +1,8 @@
-#include "machines/group/member_log.h"
+#include "broker/machines/group/member_log.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/group/test_classic.h"
+#include "broker/machines/group/test_classic.h"
 
 namespace highwater::group {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/group/offset_table.h"
+#include "broker/machines/group/offset_table.h"
 
 #include <algorithm>
 #include <iterator>

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::group {
 

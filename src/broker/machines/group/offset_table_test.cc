@@ -1,10 +1,10 @@
-#include "machines/group/offset_table.h"
+#include "broker/machines/group/offset_table.h"
 
 #include <doctest/doctest.h>
 
 #include <map>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::group {
 namespace {

@@ -1,19 +1,19 @@
-#include "machines/group/offsets.h"
+#include "broker/machines/group/offsets.h"
 
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/classic_group.h"
-#include "machines/group/limits.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/legacy_offset_commit_key.h"
-#include "protocol/messages/legacy_offset_commit_value.h"
-#include "protocol/messages/offset_commit_key.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/offset_delete_request.h"
-#include "protocol/messages/txn_offset_commit_request.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/limits.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/legacy_offset_commit_key.h"
+#include "common/protocol/messages/legacy_offset_commit_value.h"
+#include "common/protocol/messages/offset_commit_key.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_delete_request.h"
+#include "common/protocol/messages/txn_offset_commit_request.h"
 
 namespace highwater::group {
 namespace {

@@ -14,13 +14,13 @@
 #include <unordered_map>
 #include <vector>
 
-#include "machines/group/book.h"
-#include "machines/group/classic_groups.h"
-#include "machines/group/offset_table.h"
-#include "protocol/messages/fwd.h"
-#include "protocol/messages/offset_commit_value.h"
-#include "protocol/messages/offset_fetch_request.h"
-#include "protocol/messages/offset_fetch_response.h"
+#include "broker/machines/group/book.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/offset_table.h"
+#include "common/protocol/messages/fwd.h"
+#include "common/protocol/messages/offset_commit_value.h"
+#include "common/protocol/messages/offset_fetch_request.h"
+#include "common/protocol/messages/offset_fetch_response.h"
 
 namespace highwater::group {
 

@@ -1,13 +1,13 @@
-#include "machines/group/offsets.h"
+#include "broker/machines/group/offsets.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/coordination/state_records.h"
-#include "machines/group/test_machine.h"
-#include "protocol/messages/legacy_offset_commit_key.h"
-#include "protocol/messages/legacy_offset_commit_value.h"
-#include "protocol/messages/offset_commit_key.h"
-#include "protocol/messages/offset_commit_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/group/test_machine.h"
+#include "common/protocol/messages/legacy_offset_commit_key.h"
+#include "common/protocol/messages/legacy_offset_commit_value.h"
+#include "common/protocol/messages/offset_commit_key.h"
+#include "common/protocol/messages/offset_commit_value.h"
 
 namespace highwater::group {
 namespace {

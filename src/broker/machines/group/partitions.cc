@@ -1,4 +1,4 @@
-#include "machines/group/partitions.h"
+#include "broker/machines/group/partitions.h"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::group {
 

@@ -1,9 +1,9 @@
-#include "machines/group/reconcile.h"
+#include "broker/machines/group/reconcile.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::group {
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string_view>
 
-#include "machines/group/consumer_group.h"
-#include "machines/metadata/image.h"
+#include "broker/machines/group/consumer_group.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::group {
 

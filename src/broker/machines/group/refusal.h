@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "foundation/wire/values.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/wire/values.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::group {
 

@@ -1,9 +1,9 @@
-#include "machines/group/settings.h"
+#include "broker/machines/group/settings.h"
 
 #include <algorithm>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::group {
 namespace {

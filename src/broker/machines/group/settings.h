@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::group {
 

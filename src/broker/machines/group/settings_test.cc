@@ -1,9 +1,9 @@
-#include "machines/group/settings.h"
+#include "broker/machines/group/settings.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::group {
 namespace {

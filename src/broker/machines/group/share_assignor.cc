@@ -1,4 +1,4 @@
-#include "machines/group/share_assignor.h"
+#include "broker/machines/group/share_assignor.h"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::group {
 namespace {

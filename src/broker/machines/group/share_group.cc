@@ -1,20 +1,20 @@
-#include "machines/group/share_group.h"
+#include "broker/machines/group/share_group.h"
 
 #include <utility>
 
-#include "machines/group/consumer_records.h"
-#include "protocol/messages/share_group_current_member_assignment_key.h"
-#include "protocol/messages/share_group_current_member_assignment_value.h"
-#include "protocol/messages/share_group_member_metadata_key.h"
-#include "protocol/messages/share_group_member_metadata_value.h"
-#include "protocol/messages/share_group_metadata_key.h"
-#include "protocol/messages/share_group_metadata_value.h"
-#include "protocol/messages/share_group_state_partition_metadata_key.h"
-#include "protocol/messages/share_group_state_partition_metadata_value.h"
-#include "protocol/messages/share_group_target_assignment_member_key.h"
-#include "protocol/messages/share_group_target_assignment_member_value.h"
-#include "protocol/messages/share_group_target_assignment_metadata_key.h"
-#include "protocol/messages/share_group_target_assignment_metadata_value.h"
+#include "broker/machines/group/consumer_records.h"
+#include "common/protocol/messages/share_group_current_member_assignment_key.h"
+#include "common/protocol/messages/share_group_current_member_assignment_value.h"
+#include "common/protocol/messages/share_group_member_metadata_key.h"
+#include "common/protocol/messages/share_group_member_metadata_value.h"
+#include "common/protocol/messages/share_group_metadata_key.h"
+#include "common/protocol/messages/share_group_metadata_value.h"
+#include "common/protocol/messages/share_group_state_partition_metadata_key.h"
+#include "common/protocol/messages/share_group_state_partition_metadata_value.h"
+#include "common/protocol/messages/share_group_target_assignment_member_key.h"
+#include "common/protocol/messages/share_group_target_assignment_member_value.h"
+#include "common/protocol/messages/share_group_target_assignment_metadata_key.h"
+#include "common/protocol/messages/share_group_target_assignment_metadata_value.h"
 
 namespace highwater::group {
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/group/assigned_group.h"
-#include "machines/group/partitions.h"
+#include "broker/machines/group/assigned_group.h"
+#include "broker/machines/group/partitions.h"
 
 namespace highwater::group {
 

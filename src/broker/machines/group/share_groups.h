@@ -13,11 +13,11 @@
 #include <string>
 #include <string_view>
 
-#include "machines/group/share_group.h"
-#include "machines/group/share_state_job.h"
-#include "machines/group/topic_hashes.h"
-#include "protocol/messages/fwd.h"
-#include "protocol/messages/share_group_describe_response.h"
+#include "broker/machines/group/share_group.h"
+#include "broker/machines/group/share_state_job.h"
+#include "broker/machines/group/topic_hashes.h"
+#include "common/protocol/messages/fwd.h"
+#include "common/protocol/messages/share_group_describe_response.h"
 
 namespace highwater::group {
 

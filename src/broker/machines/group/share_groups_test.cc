@@ -1,11 +1,11 @@
 #include <set>
 
-#include "machines/group/share_assignor.h"
-#include "machines/group/test_consumers.h"
-#include "protocol/messages/alter_share_group_offsets_request.h"
-#include "protocol/messages/delete_groups_request.h"
-#include "protocol/messages/delete_share_group_offsets_request.h"
-#include "protocol/messages/share_group_heartbeat_request.h"
+#include "broker/machines/group/share_assignor.h"
+#include "broker/machines/group/test_consumers.h"
+#include "common/protocol/messages/alter_share_group_offsets_request.h"
+#include "common/protocol/messages/delete_groups_request.h"
+#include "common/protocol/messages/delete_share_group_offsets_request.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
 
 namespace highwater::group {
 namespace {

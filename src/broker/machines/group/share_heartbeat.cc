@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_records.h"
-#include "machines/group/share_assignor.h"
-#include "machines/group/share_groups.h"
-#include "protocol/messages/share_group_heartbeat_request.h"
+#include "broker/machines/group/consumer_records.h"
+#include "broker/machines/group/share_assignor.h"
+#include "broker/machines/group/share_groups.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
 
 namespace highwater::group {
 namespace {

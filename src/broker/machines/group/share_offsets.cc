@@ -2,9 +2,9 @@
 #include <set>
 #include <utility>
 
-#include "machines/group/share_groups.h"
-#include "protocol/messages/alter_share_group_offsets_request.h"
-#include "protocol/messages/delete_share_group_offsets_request.h"
+#include "broker/machines/group/share_groups.h"
+#include "common/protocol/messages/alter_share_group_offsets_request.h"
+#include "common/protocol/messages/delete_share_group_offsets_request.h"
 
 namespace highwater::group {
 namespace {

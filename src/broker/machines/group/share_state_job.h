@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
 
 namespace highwater::group {
 

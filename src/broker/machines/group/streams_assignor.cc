@@ -1,4 +1,4 @@
-#include "machines/group/streams_assignor.h"
+#include "broker/machines/group/streams_assignor.h"
 
 #include <algorithm>
 #include <optional>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/group/streams_tasks.h"
+#include "broker/machines/group/streams_tasks.h"
 
 namespace highwater::group {
 

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "machines/group/streams_groups.h"
+#include "broker/machines/group/streams_groups.h"
 
 namespace highwater::group {
 namespace {

@@ -1,21 +1,21 @@
-#include "machines/group/streams_group.h"
+#include "broker/machines/group/streams_group.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_group.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/streams_group_current_member_assignment_key.h"
-#include "protocol/messages/streams_group_current_member_assignment_value.h"
-#include "protocol/messages/streams_group_member_metadata_key.h"
-#include "protocol/messages/streams_group_member_metadata_value.h"
-#include "protocol/messages/streams_group_metadata_key.h"
-#include "protocol/messages/streams_group_metadata_value.h"
-#include "protocol/messages/streams_group_target_assignment_member_key.h"
-#include "protocol/messages/streams_group_target_assignment_member_value.h"
-#include "protocol/messages/streams_group_target_assignment_metadata_key.h"
-#include "protocol/messages/streams_group_target_assignment_metadata_value.h"
-#include "protocol/messages/streams_group_topology_key.h"
+#include "broker/machines/group/consumer_group.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/streams_group_current_member_assignment_key.h"
+#include "common/protocol/messages/streams_group_current_member_assignment_value.h"
+#include "common/protocol/messages/streams_group_member_metadata_key.h"
+#include "common/protocol/messages/streams_group_member_metadata_value.h"
+#include "common/protocol/messages/streams_group_metadata_key.h"
+#include "common/protocol/messages/streams_group_metadata_value.h"
+#include "common/protocol/messages/streams_group_target_assignment_member_key.h"
+#include "common/protocol/messages/streams_group_target_assignment_member_value.h"
+#include "common/protocol/messages/streams_group_target_assignment_metadata_key.h"
+#include "common/protocol/messages/streams_group_target_assignment_metadata_value.h"
+#include "common/protocol/messages/streams_group_topology_key.h"
 
 namespace highwater::group {
 

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/group/assigned_group.h"
-#include "machines/group/streams_tasks.h"
-#include "machines/group/streams_topology.h"
+#include "broker/machines/group/assigned_group.h"
+#include "broker/machines/group/streams_tasks.h"
+#include "broker/machines/group/streams_topology.h"
 
 namespace highwater::group {
 

@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "machines/group/classic_groups.h"
-#include "machines/group/streams_group.h"
-#include "machines/group/topic_hashes.h"
-#include "protocol/messages/streams_group_describe_response.h"
+#include "broker/machines/group/classic_groups.h"
+#include "broker/machines/group/streams_group.h"
+#include "broker/machines/group/topic_hashes.h"
+#include "common/protocol/messages/streams_group_describe_response.h"
 
 namespace highwater::group {
 

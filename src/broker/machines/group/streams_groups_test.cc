@@ -1,10 +1,10 @@
 #include <set>
 
-#include "machines/group/limits.h"
-#include "machines/group/streams_assignor.h"
-#include "machines/group/test_consumers.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/streams_group_heartbeat_request.h"
+#include "broker/machines/group/limits.h"
+#include "broker/machines/group/streams_assignor.h"
+#include "broker/machines/group/test_consumers.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/streams_group_heartbeat_request.h"
 
 namespace highwater::group {
 namespace {

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/group/consumer_group.h"
-#include "machines/group/streams_groups.h"
+#include "broker/machines/group/consumer_group.h"
+#include "broker/machines/group/streams_groups.h"
 
 namespace highwater::group {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/group/streams_topology.h"
+#include "broker/machines/group/streams_topology.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "machines/group/limits.h"
+#include "broker/machines/group/limits.h"
 
 namespace highwater::group {
 namespace {

@@ -10,12 +10,12 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/group/answers.h"
-#include "machines/group/refusal.h"
-#include "machines/group/streams_assignor.h"
-#include "machines/metadata/image.h"
-#include "protocol/messages/streams_group_heartbeat_request.h"
-#include "protocol/messages/streams_group_topology_value.h"
+#include "broker/machines/group/answers.h"
+#include "broker/machines/group/refusal.h"
+#include "broker/machines/group/streams_assignor.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/messages/streams_group_heartbeat_request.h"
+#include "common/protocol/messages/streams_group_topology_value.h"
 
 namespace highwater::group {
 

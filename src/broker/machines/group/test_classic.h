@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "machines/group/book.h"
-#include "machines/group/classic_group.h"
-#include "machines/group/classic_groups.h"
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/sync_group_request.h"
+#include "broker/machines/group/book.h"
+#include "broker/machines/group/classic_group.h"
+#include "broker/machines/group/classic_groups.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/sync_group_request.h"
 
 namespace highwater::group::test {
 

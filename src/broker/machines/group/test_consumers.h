@@ -13,17 +13,17 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/wire/writer.h"
-#include "machines/group/group_machine.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "protocol/messages/consumer_group_heartbeat_request.h"
-#include "protocol/messages/consumer_protocol_assignment.h"
-#include "protocol/messages/consumer_protocol_subscription.h"
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/sync_group_request.h"
+#include "broker/machines/group/group_machine.h"
+#include "common/foundation/wire/writer.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/consumer_protocol_assignment.h"
+#include "common/protocol/messages/consumer_protocol_subscription.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/sync_group_request.h"
 
 namespace highwater::group::test {
 

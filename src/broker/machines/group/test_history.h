@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "machines/coordination/machine.h"
+#include "broker/machines/coordination/machine.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::group::history {
 

@@ -12,14 +12,14 @@
 #include <utility>
 #include <vector>
 
-#include "machines/group/group_machine.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "protocol/messages/delete_groups_request.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/offset_delete_request.h"
-#include "protocol/messages/offset_fetch_request.h"
+#include "broker/machines/group/group_machine.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/messages/delete_groups_request.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_delete_request.h"
+#include "common/protocol/messages/offset_fetch_request.h"
 
 namespace highwater::group::test {
 

@@ -1,4 +1,4 @@
-#include "machines/group/timers.h"
+#include "broker/machines/group/timers.h"
 
 namespace highwater::group {
 

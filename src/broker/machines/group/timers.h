@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::group {
 

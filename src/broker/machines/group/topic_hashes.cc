@@ -1,4 +1,4 @@
-#include "machines/group/topic_hashes.h"
+#include "broker/machines/group/topic_hashes.h"
 
 #include <xxhash.h>
 
@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::group {
 

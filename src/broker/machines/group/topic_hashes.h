@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::group {
 

@@ -1,4 +1,4 @@
-#include "machines/group/topic_patterns.h"
+#include "broker/machines/group/topic_patterns.h"
 
 #include <re2/re2.h>
 

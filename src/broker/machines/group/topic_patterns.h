@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::group {
 

@@ -1,4 +1,4 @@
-#include "machines/group/uniform_assignor.h"
+#include "broker/machines/group/uniform_assignor.h"
 
 #include <algorithm>
 #include <set>

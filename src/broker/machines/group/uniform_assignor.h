@@ -3,7 +3,7 @@
 // UniformHomogeneousAssignmentBuilder, UniformHeterogeneousAssignmentBuilder.
 #pragma once
 
-#include "machines/group/assignors.h"
+#include "broker/machines/group/assignors.h"
 
 namespace highwater::group {
 

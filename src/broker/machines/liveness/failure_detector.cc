@@ -1,4 +1,4 @@
-#include "machines/liveness/failure_detector.h"
+#include "broker/machines/liveness/failure_detector.h"
 
 #include <algorithm>
 #include <utility>

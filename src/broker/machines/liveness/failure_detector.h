@@ -7,8 +7,8 @@
 #include <map>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::liveness {
 

@@ -1,4 +1,4 @@
-#include "machines/liveness/lease.h"
+#include "broker/machines/liveness/lease.h"
 
 #include <algorithm>
 #include <utility>

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "machines/liveness/lease_request.h"
+#include "broker/machines/liveness/lease_request.h"
 
 namespace highwater::liveness {
 

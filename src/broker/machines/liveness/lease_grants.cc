@@ -1,4 +1,4 @@
-#include "machines/liveness/lease_grants.h"
+#include "broker/machines/liveness/lease_grants.h"
 
 #include <utility>
 

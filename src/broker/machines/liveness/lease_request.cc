@@ -1,8 +1,8 @@
-#include "machines/liveness/lease_request.h"
+#include "broker/machines/liveness/lease_request.h"
 
 #include <algorithm>
 
-#include "foundation/wire/reader.h"
+#include "common/foundation/wire/reader.h"
 
 namespace highwater::liveness {
 

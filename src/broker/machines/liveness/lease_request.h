@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "machines/liveness/report.h"
+#include "broker/machines/liveness/report.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::liveness {
 

@@ -1,11 +1,11 @@
-#include "machines/liveness/lease.h"
+#include "broker/machines/liveness/lease.h"
 
 #include <doctest/doctest.h>
 
 #include <utility>
 #include <vector>
 
-#include "machines/liveness/lease_grants.h"
+#include "broker/machines/liveness/lease_grants.h"
 
 namespace highwater::liveness {
 namespace {

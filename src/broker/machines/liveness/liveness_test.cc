@@ -4,8 +4,8 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "machines/liveness/silence_agreement.h"
+#include "broker/machines/liveness/silence_agreement.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::liveness {
 namespace {

@@ -1,9 +1,9 @@
-#include "machines/liveness/report.h"
+#include "broker/machines/liveness/report.h"
 
 #include <algorithm>
 #include <span>
 
-#include "foundation/wire/reader.h"
+#include "common/foundation/wire/reader.h"
 
 namespace highwater::liveness {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::liveness {
 

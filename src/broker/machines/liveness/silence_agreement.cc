@@ -1,4 +1,4 @@
-#include "machines/liveness/silence_agreement.h"
+#include "broker/machines/liveness/silence_agreement.h"
 
 #include <algorithm>
 #include <cstddef>

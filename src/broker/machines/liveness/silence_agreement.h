@@ -12,9 +12,9 @@
 #include <optional>
 #include <vector>
 
-#include "machines/liveness/failure_detector.h"
-#include "machines/liveness/report.h"
-#include "machines/liveness/unreachable_brokers.h"
+#include "broker/machines/liveness/failure_detector.h"
+#include "broker/machines/liveness/report.h"
+#include "broker/machines/liveness/unreachable_brokers.h"
 
 namespace highwater::liveness {
 

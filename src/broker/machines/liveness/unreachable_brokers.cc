@@ -1,4 +1,4 @@
-#include "machines/liveness/unreachable_brokers.h"
+#include "broker/machines/liveness/unreachable_brokers.h"
 
 #include <set>
 

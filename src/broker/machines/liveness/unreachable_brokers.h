@@ -8,8 +8,8 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "machines/liveness/report.h"
+#include "broker/machines/liveness/report.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::liveness {
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "machines/liveness/silence_agreement.h"
+#include "broker/machines/liveness/silence_agreement.h"
 
 namespace highwater::liveness {
 namespace {

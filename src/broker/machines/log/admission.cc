@@ -1,10 +1,10 @@
-#include "machines/log/admission.h"
+#include "broker/machines/log/admission.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "protocol/records/legacy.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::log {
 namespace {

@@ -15,12 +15,12 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "machines/log/append_reject.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/epochs.h"
-#include "machines/log/producers.h"
+#include "broker/machines/log/append_reject.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/epochs.h"
+#include "broker/machines/log/producers.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::log {
 

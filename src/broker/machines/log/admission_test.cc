@@ -1,13 +1,13 @@
-#include "machines/log/admission.h"
+#include "broker/machines/log/admission.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/control_records.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::log {
 namespace {

@@ -8,10 +8,10 @@
 #include <new>
 #include <vector>
 
-#include "machines/log/admission.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/batch_validation.h"
+#include "broker/machines/log/admission.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/batch_validation.h"
 
 namespace {
 

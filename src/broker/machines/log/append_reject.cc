@@ -1,6 +1,6 @@
-#include "machines/log/append_reject.h"
+#include "broker/machines/log/append_reject.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::log {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "protocol/api/error_code.h"
-#include "protocol/records/append_origin.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/records/append_origin.h"
 
 namespace highwater::log {
 

@@ -1,8 +1,8 @@
-#include "machines/log/batch_facts.h"
+#include "broker/machines/log/batch_facts.h"
 
-#include "protocol/records/control_records.h"
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::log {
 namespace {

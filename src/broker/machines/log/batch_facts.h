@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::log {
 

@@ -1,9 +1,9 @@
-#include "machines/log/compaction_choice.h"
+#include "broker/machines/log/compaction_choice.h"
 
 #include <algorithm>
 
-#include "foundation/base/planted.h"
-#include "machines/log/limits.h"
+#include "broker/machines/log/limits.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::log {
 

@@ -8,8 +8,8 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::log {
 

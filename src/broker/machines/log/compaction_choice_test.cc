@@ -1,4 +1,4 @@
-#include "machines/log/compaction_choice.h"
+#include "broker/machines/log/compaction_choice.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "machines/log/compaction_txns.h"
+#include "broker/machines/log/compaction_txns.h"
 
 #include <algorithm>
 #include <iterator>

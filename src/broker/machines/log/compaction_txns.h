@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/producers.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/producers.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::log {
 

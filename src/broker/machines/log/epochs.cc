@@ -1,12 +1,12 @@
-#include "machines/log/epochs.h"
+#include "broker/machines/log/epochs.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <charconv>
 
-#include "foundation/base/check.h"
-#include "machines/log/limits.h"
+#include "broker/machines/log/limits.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::log {
 namespace {

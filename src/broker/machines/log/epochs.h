@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::log {
 

@@ -1,4 +1,4 @@
-#include "machines/log/epochs.h"
+#include "broker/machines/log/epochs.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
-#include "machines/log/following.h"
+#include "broker/machines/log/following.h"
 
 #include <algorithm>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::log {
 

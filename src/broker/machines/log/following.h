@@ -2,8 +2,8 @@
 // AbstractFetcherThread.getOffsetTruncationState (KIP-101, KIP-279, KIP-595).
 #pragma once
 
-#include "foundation/base/ids.h"
-#include "machines/log/epochs.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::log {
 

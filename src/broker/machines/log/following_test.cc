@@ -1,11 +1,11 @@
-#include "machines/log/following.h"
+#include "broker/machines/log/following.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::log {
 namespace {

@@ -1,10 +1,10 @@
-#include "machines/log/mirror_batches.h"
+#include "broker/machines/log/mirror_batches.h"
 
 #include <fmt/format.h>
 
 #include <string_view>
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::log {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/log/newest_offsets.h"
+#include "broker/machines/log/newest_offsets.h"
 
 #include <xxhash.h>
 

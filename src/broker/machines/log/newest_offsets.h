@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/large_pages.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/large_pages.h"
 
 namespace highwater::log {
 

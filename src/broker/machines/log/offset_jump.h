@@ -2,7 +2,7 @@
 // sound batches behind it would be cut as a torn write.
 #pragma once
 
-#include "machines/log/batch_facts.h"
+#include "broker/machines/log/batch_facts.h"
 
 namespace highwater::log {
 

@@ -1,5 +1,5 @@
-#include "foundation/base/check.h"
-#include "machines/log/producers.h"
+#include "broker/machines/log/producers.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::log {
 

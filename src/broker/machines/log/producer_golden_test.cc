@@ -1,5 +1,5 @@
 // Random histories of producers, step by step against what Apache's producer state answered
-// (golden/log/producer_histories.txt, made by tests/golden/ProducerVectors.java).
+// (golden/log/producer_histories.txt, made by tests/common/golden/ProducerVectors.java).
 #include <doctest/doctest.h>
 
 #include <charconv>
@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/log/producer_snapshot.h"
-#include "machines/log/producers.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "broker/machines/log/producers.h"
 
 namespace highwater::log {
 namespace {

@@ -1,10 +1,10 @@
-#include "machines/log/producer_snapshot.h"
+#include "broker/machines/log/producer_snapshot.h"
 
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::log {
 namespace {

@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "machines/log/producers.h"
+#include "broker/machines/log/producers.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::log {
 

@@ -1,4 +1,4 @@
-#include "machines/log/producer_snapshot.h"
+#include "broker/machines/log/producer_snapshot.h"
 
 #include <doctest/doctest.h>
 
@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::log {
 namespace {

@@ -1,8 +1,8 @@
-#include "machines/log/producers.h"
+#include "broker/machines/log/producers.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::log {
 namespace {

@@ -21,11 +21,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/log/append_reject.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/limits.h"
+#include "broker/machines/log/append_reject.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/limits.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::log {
 

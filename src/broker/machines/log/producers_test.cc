@@ -1,5 +1,5 @@
 // One case per rule of idempotent and transactional producers (KIP-98, 360, 890).
-#include "machines/log/producers.h"
+#include "broker/machines/log/producers.h"
 
 #include <doctest/doctest.h>
 

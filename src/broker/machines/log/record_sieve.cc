@@ -1,13 +1,13 @@
-#include "machines/log/record_sieve.h"
+#include "broker/machines/log/record_sieve.h"
 
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_reader.h"
-#include "protocol/records/thinned_batch.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_reader.h"
+#include "common/protocol/records/thinned_batch.h"
 
 namespace highwater::log {
 

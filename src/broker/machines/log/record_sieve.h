@@ -18,13 +18,13 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "foundation/compress/context_shelf.h"
-#include "machines/log/compaction_txns.h"
-#include "machines/log/newest_offsets.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record.h"
+#include "broker/machines/log/compaction_txns.h"
+#include "broker/machines/log/newest_offsets.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/compress/context_shelf.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::log {
 

@@ -1,4 +1,4 @@
-#include "machines/log/record_sieve.h"
+#include "broker/machines/log/record_sieve.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::log {
 namespace {

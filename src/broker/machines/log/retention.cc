@@ -1,6 +1,6 @@
-#include "machines/log/retention.h"
+#include "broker/machines/log/retention.h"
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::log {
 

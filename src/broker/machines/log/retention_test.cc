@@ -1,4 +1,4 @@
-#include "machines/log/retention.h"
+#include "broker/machines/log/retention.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
-#include "machines/log/roll.h"
+#include "broker/machines/log/roll.h"
 
 #include <algorithm>
 
-#include "machines/log/limits.h"
+#include "broker/machines/log/limits.h"
 
 namespace highwater::log {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::log {
 

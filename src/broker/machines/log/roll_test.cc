@@ -1,4 +1,4 @@
-#include "machines/log/roll.h"
+#include "broker/machines/log/roll.h"
 
 #include <doctest/doctest.h>
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string_view>
 
-#include "machines/metadata/image.h"
-#include "machines/quota/sampled_rate.h"
+#include "broker/machines/quota/sampled_rate.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::quota {
 

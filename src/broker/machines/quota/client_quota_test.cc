@@ -1,4 +1,4 @@
-#include "machines/quota/client_quota.h"
+#include "broker/machines/quota/client_quota.h"
 
 #include <doctest/doctest.h>
 

@@ -1,10 +1,10 @@
-#include "machines/quota/connection_quotas.h"
+#include "broker/machines/quota/connection_quotas.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "machines/quota/limits.h"
+#include "broker/machines/quota/limits.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::quota {
 namespace {

@@ -17,8 +17,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "machines/quota/sampled_rate.h"
+#include "broker/machines/quota/sampled_rate.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::quota {
 

@@ -1,4 +1,4 @@
-#include "machines/quota/connection_quotas.h"
+#include "broker/machines/quota/connection_quotas.h"
 
 #include <doctest/doctest.h>
 

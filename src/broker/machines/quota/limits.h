@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::quota {
 

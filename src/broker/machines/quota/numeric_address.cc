@@ -1,4 +1,4 @@
-#include "machines/quota/numeric_address.h"
+#include "broker/machines/quota/numeric_address.h"
 
 #include <arpa/inet.h>
 

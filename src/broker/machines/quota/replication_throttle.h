@@ -10,9 +10,9 @@
 #include <set>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/quota/sampled_rate.h"
+#include "broker/machines/quota/sampled_rate.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::quota {
 

@@ -1,4 +1,4 @@
-#include "machines/quota/replication_throttle.h"
+#include "broker/machines/quota/replication_throttle.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "machines/quota/sampled_rate.h"
+#include "broker/machines/quota/sampled_rate.h"
 
 #include <algorithm>
 #include <cmath>

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::quota {
 

@@ -1,4 +1,4 @@
-#include "machines/raft/observers.h"
+#include "broker/machines/raft/observers.h"
 
 #include <algorithm>
 

@@ -6,9 +6,9 @@
 #include <map>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/raft/voters.h"
+#include "broker/machines/raft/voters.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::raft {
 

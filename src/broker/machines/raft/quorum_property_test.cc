@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
 
 namespace highwater::raft {
 

@@ -1,4 +1,4 @@
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <functional>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::raft {
 

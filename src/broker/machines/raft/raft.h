@@ -19,12 +19,12 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/random.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "machines/raft/voters.h"
-#include "protocol/api/error_code.h"
+#include "broker/machines/raft/voters.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::raft {
 

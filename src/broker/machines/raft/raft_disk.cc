@@ -1,7 +1,7 @@
 // Raft: a node whose disk is slow, is unusable, or has lost the log.
 #include <algorithm>
 
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
 
 namespace highwater::raft {
 

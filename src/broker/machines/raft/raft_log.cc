@@ -5,9 +5,9 @@
 #include <functional>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::raft {
 

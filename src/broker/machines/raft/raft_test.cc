@@ -1,4 +1,4 @@
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
 
 #include <doctest/doctest.h>
 

@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::raft {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
 
 namespace highwater::raft {
 

@@ -1,4 +1,4 @@
-#include "machines/raft/voters.h"
+#include "broker/machines/raft/voters.h"
 
 #include <fmt/core.h>
 

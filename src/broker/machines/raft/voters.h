@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "protocol/messages/voters_record.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
+#include "common/protocol/messages/voters_record.h"
 
 namespace highwater::raft {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::recovery {
 

@@ -1,8 +1,8 @@
-#include "machines/recovery/replica_trust.h"
+#include "broker/machines/recovery/replica_trust.h"
 
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::recovery {
 

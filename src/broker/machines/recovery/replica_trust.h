@@ -13,7 +13,7 @@
 #include <string>
 #include <variant>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::recovery {
 

@@ -1,4 +1,4 @@
-#include "machines/recovery/replica_trust.h"
+#include "broker/machines/recovery/replica_trust.h"
 
 #include <doctest/doctest.h>
 

@@ -1,10 +1,10 @@
-#include "machines/recovery/verdict.h"
+#include "broker/machines/recovery/verdict.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::recovery {
 

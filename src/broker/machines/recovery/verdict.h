@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/recovery/evidence.h"
+#include "broker/machines/recovery/evidence.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::recovery {
 

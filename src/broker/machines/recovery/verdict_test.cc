@@ -1,5 +1,5 @@
 // engine/replication/replica_manager/evidence_table_test.cc has the combinations of real files.
-#include "machines/recovery/verdict.h"
+#include "broker/machines/recovery/verdict.h"
 
 #include <doctest/doctest.h>
 

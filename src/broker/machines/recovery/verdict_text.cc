@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "machines/recovery/verdict.h"
+#include "broker/machines/recovery/verdict.h"
 
 namespace highwater::recovery {
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::replica {
 

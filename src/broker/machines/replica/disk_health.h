@@ -6,8 +6,8 @@
 #include <map>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::replica {
 

@@ -1,4 +1,4 @@
-#include "machines/replica/disk_health.h"
+#include "broker/machines/replica/disk_health.h"
 
 #include <doctest/doctest.h>
 

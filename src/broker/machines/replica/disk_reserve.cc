@@ -1,4 +1,4 @@
-#include "machines/replica/disk_reserve.h"
+#include "broker/machines/replica/disk_reserve.h"
 
 #include <algorithm>
 #include <utility>

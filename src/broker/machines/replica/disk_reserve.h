@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/time.h"
-#include "machines/replica/fill_forecast.h"
+#include "broker/machines/replica/fill_forecast.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::replica {
 

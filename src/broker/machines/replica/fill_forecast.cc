@@ -1,4 +1,4 @@
-#include "machines/replica/fill_forecast.h"
+#include "broker/machines/replica/fill_forecast.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <deque>
 #include <optional>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::replica {
 

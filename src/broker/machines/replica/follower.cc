@@ -1,4 +1,4 @@
-#include "machines/replica/follower.h"
+#include "broker/machines/replica/follower.h"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::replica {
 

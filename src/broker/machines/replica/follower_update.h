@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "foundation/base/ids.h"
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/leader.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::replica {
 

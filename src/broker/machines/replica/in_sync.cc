@@ -1,9 +1,9 @@
-#include "machines/replica/in_sync.h"
+#include "broker/machines/replica/in_sync.h"
 
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::replica {
 

@@ -1,10 +1,10 @@
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/leader.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::replica {
 

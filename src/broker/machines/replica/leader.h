@@ -18,12 +18,12 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "foundation/base/vector_queue.h"
-#include "machines/replica/brokers.h"
-#include "machines/replica/follower.h"
-#include "machines/replica/in_sync.h"
+#include "broker/machines/replica/brokers.h"
+#include "broker/machines/replica/follower.h"
+#include "broker/machines/replica/in_sync.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/vector_queue.h"
 
 namespace highwater::replica {
 

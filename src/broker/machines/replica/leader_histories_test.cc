@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/random.h"
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/leader.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::replica {
 namespace {

@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/leader.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::replica {
 

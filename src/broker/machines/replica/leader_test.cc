@@ -1,8 +1,8 @@
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/leader.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/replica/follower_update.h"
+#include "broker/machines/replica/follower_update.h"
 
 namespace highwater::replica {
 namespace {

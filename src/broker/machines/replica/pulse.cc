@@ -1,4 +1,4 @@
-#include "machines/replica/pulse.h"
+#include "broker/machines/replica/pulse.h"
 
 #include <algorithm>
 

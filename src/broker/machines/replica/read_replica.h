@@ -4,9 +4,9 @@
 
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "machines/replica/brokers.h"
-#include "machines/replica/leader.h"
+#include "broker/machines/replica/brokers.h"
+#include "broker/machines/replica/leader.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::replica {
 

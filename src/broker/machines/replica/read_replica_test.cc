@@ -1,4 +1,4 @@
-#include "machines/replica/read_replica.h"
+#include "broker/machines/replica/read_replica.h"
 
 #include <doctest/doctest.h>
 

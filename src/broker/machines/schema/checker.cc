@@ -1,4 +1,4 @@
-#include "machines/schema/checker.h"
+#include "broker/machines/schema/checker.h"
 
 namespace highwater::schema {
 namespace {

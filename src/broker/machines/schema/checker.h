@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "machines/schema/lookup.h"
-#include "machines/schema/lru_map.h"
-#include "protocol/records/schema_id.h"
+#include "broker/machines/schema/lookup.h"
+#include "broker/machines/schema/lru_map.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/records/schema_id.h"
 
 namespace highwater::schema {
 

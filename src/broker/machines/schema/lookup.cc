@@ -1,4 +1,4 @@
-#include "machines/schema/lookup.h"
+#include "broker/machines/schema/lookup.h"
 
 #include <fmt/core.h>
 
@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
-#include "machines/schema/record_names.h"
+#include "broker/machines/schema/record_names.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::schema {
 namespace {

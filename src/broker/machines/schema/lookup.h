@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/schema/policy.h"
-#include "protocol/records/schema_id.h"
+#include "broker/machines/schema/policy.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/records/schema_id.h"
 
 namespace highwater::schema {
 

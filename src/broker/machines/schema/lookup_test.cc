@@ -1,4 +1,4 @@
-#include "machines/schema/lookup.h"
+#include "broker/machines/schema/lookup.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "machines/schema/record_names.h"
+#include "broker/machines/schema/record_names.h"
 
 namespace highwater::schema {
 namespace {

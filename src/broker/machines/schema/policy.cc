@@ -1,10 +1,10 @@
-#include "machines/schema/policy.h"
+#include "broker/machines/schema/policy.h"
 
 #include <fmt/core.h>
 
 #include <string_view>
 
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::schema {
 namespace {

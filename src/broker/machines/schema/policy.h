@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "machines/configs/topic_settings.h"
-#include "protocol/records/schema_id.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/protocol/records/schema_id.h"
 
 namespace highwater::schema {
 

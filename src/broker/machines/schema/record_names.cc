@@ -1,11 +1,11 @@
-#include "machines/schema/record_names.h"
+#include "broker/machines/schema/record_names.h"
 
 #include <absl/strings/ascii.h>
 
 #include <algorithm>
 #include <cstddef>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::schema {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/share/acknowledgements.h"
+#include "broker/machines/share/acknowledgements.h"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::share {
 

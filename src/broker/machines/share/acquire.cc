@@ -1,7 +1,7 @@
 // Which records a fetch gets. Kafka: SharePartition.acquire.
 #include <algorithm>
 
-#include "machines/share/share_partition.h"
+#include "broker/machines/share/share_partition.h"
 
 namespace highwater::share {
 

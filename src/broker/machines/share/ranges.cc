@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "machines/share/share_partition.h"
+#include "broker/machines/share/share_partition.h"
 
 namespace highwater::share {
 

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::share {
 

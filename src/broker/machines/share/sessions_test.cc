@@ -1,4 +1,4 @@
-#include "machines/share/sessions.h"
+#include "broker/machines/share/sessions.h"
 
 #include <doctest/doctest.h>
 

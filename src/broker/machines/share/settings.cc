@@ -1,12 +1,12 @@
-#include "machines/share/settings.h"
+#include "broker/machines/share/settings.h"
 
 #include <algorithm>
 #include <optional>
 #include <string>
 
-#include "foundation/base/iso_duration.h"
-#include "machines/configs/values.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/iso_duration.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::share {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::metadata {
 class MetadataImage;

@@ -1,10 +1,10 @@
 // Loading, acknowledgements, lock expiry and writes of a SharePartition.
-#include "machines/share/share_partition.h"
+#include "broker/machines/share/share_partition.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::share {
 namespace {

@@ -17,12 +17,12 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/share/acknowledgements.h"
-#include "machines/share/settings.h"
-#include "machines/share_state/operations.h"
-#include "protocol/api/error_code.h"
+#include "broker/machines/share/acknowledgements.h"
+#include "broker/machines/share/settings.h"
+#include "broker/machines/share_state/operations.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::share {
 

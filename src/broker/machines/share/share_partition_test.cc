@@ -1,4 +1,4 @@
-#include "machines/share/share_partition.h"
+#include "broker/machines/share/share_partition.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::share {
 namespace {

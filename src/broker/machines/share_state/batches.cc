@@ -1,4 +1,4 @@
-#include "machines/share_state/batches.h"
+#include "broker/machines/share_state/batches.h"
 
 #include <algorithm>
 #include <limits>

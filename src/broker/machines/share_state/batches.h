@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
 
 namespace highwater::share_state {
 

@@ -2,19 +2,19 @@
 // only in which fields they have.
 #pragma once
 
-#include "machines/share_state/batches.h"
-#include "machines/share_state/operations.h"
-#include "machines/share_state/wire_batches.h"
-#include "protocol/messages/delete_share_group_state_request.h"
-#include "protocol/messages/delete_share_group_state_response.h"
-#include "protocol/messages/initialize_share_group_state_request.h"
-#include "protocol/messages/initialize_share_group_state_response.h"
-#include "protocol/messages/read_share_group_state_request.h"
-#include "protocol/messages/read_share_group_state_response.h"
-#include "protocol/messages/read_share_group_state_summary_request.h"
-#include "protocol/messages/read_share_group_state_summary_response.h"
-#include "protocol/messages/write_share_group_state_request.h"
-#include "protocol/messages/write_share_group_state_response.h"
+#include "broker/machines/share_state/batches.h"
+#include "broker/machines/share_state/operations.h"
+#include "broker/machines/share_state/wire_batches.h"
+#include "common/protocol/messages/delete_share_group_state_request.h"
+#include "common/protocol/messages/delete_share_group_state_response.h"
+#include "common/protocol/messages/initialize_share_group_state_request.h"
+#include "common/protocol/messages/initialize_share_group_state_response.h"
+#include "common/protocol/messages/read_share_group_state_request.h"
+#include "common/protocol/messages/read_share_group_state_response.h"
+#include "common/protocol/messages/read_share_group_state_summary_request.h"
+#include "common/protocol/messages/read_share_group_state_summary_response.h"
+#include "common/protocol/messages/write_share_group_state_request.h"
+#include "common/protocol/messages/write_share_group_state_response.h"
 
 namespace highwater::share_state {
 

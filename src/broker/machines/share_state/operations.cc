@@ -1,4 +1,4 @@
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
 
 #include <fmt/format.h>
 

@@ -7,8 +7,8 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::share_state {
 

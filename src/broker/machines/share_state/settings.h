@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::share_state {
 

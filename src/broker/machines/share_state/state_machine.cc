@@ -1,11 +1,11 @@
-#include "machines/share_state/state_machine.h"
+#include "broker/machines/share_state/state_machine.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <variant>
 
-#include "machines/share_state/batches.h"
+#include "broker/machines/share_state/batches.h"
 
 namespace highwater::share_state {
 

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "machines/coordination/machine.h"
-#include "machines/share_state/operations.h"
-#include "machines/share_state/settings.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/share_state/operations.h"
+#include "broker/machines/share_state/settings.h"
 
 namespace highwater::messages {
 struct ShareSnapshotValue;

@@ -2,14 +2,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "machines/coordination/state_records.h"
-#include "machines/share_state/batches.h"
-#include "machines/share_state/state_machine.h"
-#include "machines/share_state/wire_batches.h"
-#include "protocol/messages/share_snapshot_key.h"
-#include "protocol/messages/share_snapshot_value.h"
-#include "protocol/messages/share_update_key.h"
-#include "protocol/messages/share_update_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/share_state/batches.h"
+#include "broker/machines/share_state/state_machine.h"
+#include "broker/machines/share_state/wire_batches.h"
+#include "common/protocol/messages/share_snapshot_key.h"
+#include "common/protocol/messages/share_snapshot_value.h"
+#include "common/protocol/messages/share_update_key.h"
+#include "common/protocol/messages/share_update_value.h"
 
 namespace highwater::share_state {
 

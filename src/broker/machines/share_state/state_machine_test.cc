@@ -1,4 +1,4 @@
-#include "machines/share_state/state_machine.h"
+#include "broker/machines/share_state/state_machine.h"
 
 #include <doctest/doctest.h>
 
@@ -8,10 +8,10 @@
 #include <random>
 #include <vector>
 
-#include "machines/coordination/state_records.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "machines/share_state/batches.h"
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/share_state/batches.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::share_state {
 namespace {

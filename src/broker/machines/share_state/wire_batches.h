@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "machines/share_state/operations.h"
+#include "broker/machines/share_state/operations.h"
 
 namespace highwater::share_state {
 

@@ -1,11 +1,11 @@
-#include "machines/tiering/claims.h"
+#include "broker/machines/tiering/claims.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 
-#include "foundation/base/bytes.h"
-#include "machines/tiering/fences.h"
+#include "broker/machines/tiering/fences.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::tiering {
 

@@ -14,10 +14,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "machines/tiering/metadata_records.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

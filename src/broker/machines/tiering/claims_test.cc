@@ -1,10 +1,10 @@
-#include "machines/tiering/claims.h"
+#include "broker/machines/tiering/claims.h"
 
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/segment_index.h"
 
 namespace highwater::tiering {
 namespace {

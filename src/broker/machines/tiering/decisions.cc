@@ -1,4 +1,4 @@
-#include "machines/tiering/decisions.h"
+#include "broker/machines/tiering/decisions.h"
 
 #include <algorithm>
 #include <utility>

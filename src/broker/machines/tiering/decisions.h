@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "machines/log/retention.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/log/retention.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

@@ -1,8 +1,8 @@
-#include "machines/tiering/decisions.h"
+#include "broker/machines/tiering/decisions.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/tiering/test_segments.h"
+#include "broker/machines/tiering/test_segments.h"
 
 namespace highwater::tiering {
 namespace {

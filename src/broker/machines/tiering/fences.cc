@@ -1,4 +1,4 @@
-#include "machines/tiering/fences.h"
+#include "broker/machines/tiering/fences.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/check.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::tiering {
 

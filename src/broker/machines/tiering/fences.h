@@ -11,9 +11,9 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/uuid.h"
-#include "machines/tiering/metadata_records.h"
-#include "machines/tiering/remote_segment.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

@@ -1,11 +1,11 @@
-#include "machines/tiering/fences.h"
+#include "broker/machines/tiering/fences.h"
 
 #include <doctest/doctest.h>
 
 #include <initializer_list>
 #include <variant>
 
-#include "machines/tiering/test_segments.h"
+#include "broker/machines/tiering/test_segments.h"
 
 namespace highwater::tiering {
 namespace {

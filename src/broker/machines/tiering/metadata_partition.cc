@@ -1,4 +1,4 @@
-#include "machines/tiering/metadata_partition.h"
+#include "broker/machines/tiering/metadata_partition.h"
 
 #include <fmt/format.h>
 
@@ -6,9 +6,9 @@
 #include <array>
 #include <utility>
 
-#include "machines/tiering/fences.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
+#include "broker/machines/tiering/fences.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tiering {
 

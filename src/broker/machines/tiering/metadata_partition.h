@@ -16,12 +16,12 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/tiering/claims.h"
-#include "machines/tiering/metadata_records.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/claims.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

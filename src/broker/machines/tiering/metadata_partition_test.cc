@@ -1,13 +1,13 @@
-#include "machines/tiering/metadata_partition.h"
+#include "broker/machines/tiering/metadata_partition.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "machines/tiering/fences.h"
-#include "machines/tiering/test_segments.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/machines/tiering/fences.h"
+#include "broker/machines/tiering/test_segments.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::tiering {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/tiering/metadata_records.h"
+#include "broker/machines/tiering/metadata_records.h"
 
 #include <fmt/format.h>
 
@@ -8,12 +8,12 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/murmur2.h"
-#include "foundation/base/try.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "protocol/messages/remote_log_segment_metadata_record.h"
-#include "protocol/messages/remote_log_segment_metadata_update_record.h"
+#include "common/foundation/base/murmur2.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/remote_log_segment_metadata_record.h"
+#include "common/protocol/messages/remote_log_segment_metadata_update_record.h"
 
 namespace highwater::tiering {
 

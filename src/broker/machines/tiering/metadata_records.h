@@ -8,11 +8,11 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "machines/tiering/remote_segment.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::tiering {
 

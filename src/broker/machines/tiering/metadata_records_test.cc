@@ -1,11 +1,11 @@
 // The expected values come from Apache Kafka 4.3.1's RemoteLogMetadataSerde and RemoteLogMetadataTopicPartitioner.
-#include "machines/tiering/metadata_records.h"
+#include "broker/machines/tiering/metadata_records.h"
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "machines/tiering/test_segments.h"
+#include "broker/machines/tiering/test_segments.h"
 
 namespace highwater::tiering {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/log/epochs.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

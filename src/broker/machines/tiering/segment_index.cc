@@ -1,10 +1,10 @@
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/segment_index.h"
 
 #include <algorithm>
 #include <span>
 #include <utility>
 
-#include "machines/tiering/fences.h"
+#include "broker/machines/tiering/fences.h"
 
 namespace highwater::tiering {
 

@@ -17,10 +17,10 @@
 #include <set>
 #include <string>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/log/epochs.h"
-#include "machines/tiering/remote_segment.h"
+#include "broker/machines/log/epochs.h"
+#include "broker/machines/tiering/remote_segment.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tiering {
 

@@ -1,12 +1,12 @@
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/segment_index.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/random.h"
-#include "machines/tiering/test_segments.h"
+#include "broker/machines/tiering/test_segments.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::tiering {
 namespace {

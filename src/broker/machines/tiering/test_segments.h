@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "machines/tiering/decisions.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/machines/tiering/decisions.h"
+#include "broker/machines/tiering/segment_index.h"
 
 namespace highwater::tiering {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <variant>
 
-#include "machines/coordination/machine.h"
-#include "machines/txn/transaction.h"
-#include "protocol/api/error_code.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/txn/transaction.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::txn {
 

@@ -1,7 +1,7 @@
-#include "machines/txn/settings.h"
+#include "broker/machines/txn/settings.h"
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::txn {
 

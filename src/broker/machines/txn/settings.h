@@ -2,8 +2,8 @@
 // Kafka: TransactionStateManagerConfig.
 #pragma once
 
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::txn {
 

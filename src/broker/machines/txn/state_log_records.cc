@@ -1,10 +1,10 @@
-#include "machines/txn/state_log_records.h"
+#include "broker/machines/txn/state_log_records.h"
 
 #include <utility>
 
-#include "machines/coordination/state_records.h"
-#include "protocol/messages/transaction_log_key.h"
-#include "protocol/messages/transaction_log_value.h"
+#include "broker/machines/coordination/state_records.h"
+#include "common/protocol/messages/transaction_log_key.h"
+#include "common/protocol/messages/transaction_log_value.h"
 
 namespace highwater::txn {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "machines/coordination/machine.h"
-#include "machines/txn/transaction.h"
+#include "broker/machines/coordination/machine.h"
+#include "broker/machines/txn/transaction.h"
 
 namespace highwater::txn {
 

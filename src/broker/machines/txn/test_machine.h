@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "machines/txn/txn_machine.h"
+#include "broker/machines/txn/txn_machine.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::txn::test {
 

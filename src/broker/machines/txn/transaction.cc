@@ -1,4 +1,4 @@
-#include "machines/txn/transaction.h"
+#include "broker/machines/txn/transaction.h"
 
 #include <algorithm>
 #include <array>

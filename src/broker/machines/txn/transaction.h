@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "protocol/api/transaction_version.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/api/transaction_version.h"
 
 namespace highwater::txn {
 

@@ -1,10 +1,10 @@
-#include "machines/txn/txn_machine.h"
+#include "broker/machines/txn/txn_machine.h"
 
 #include <algorithm>
 
-#include "foundation/base/planted.h"
-#include "machines/txn/limits.h"
-#include "machines/txn/state_log_records.h"
+#include "broker/machines/txn/limits.h"
+#include "broker/machines/txn/state_log_records.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::txn {
 

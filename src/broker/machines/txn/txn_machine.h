@@ -18,9 +18,9 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "machines/txn/answers.h"
-#include "machines/txn/settings.h"
+#include "broker/machines/txn/answers.h"
+#include "broker/machines/txn/settings.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::txn {
 

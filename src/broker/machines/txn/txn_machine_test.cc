@@ -1,12 +1,12 @@
 // What a producer is answered in each state of its transaction, with and without epochs that rise with every end.
-#include "machines/txn/txn_machine.h"
+#include "broker/machines/txn/txn_machine.h"
 
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include "foundation/base/random.h"
-#include "machines/txn/test_machine.h"
+#include "broker/machines/txn/test_machine.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::txn {
 namespace {

@@ -7,18 +7,18 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/journal/journal_format.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "foundation/base/try.h"
-#include "io/linux/boot_time.h"
-#include "io/linux/clock.h"
-#include "node/backup/backup_verbs.h"
-#include "node/backup/command.h"
-#include "node/backup/node_mirror.h"
-#include "node/backup/stored_backup.h"
-#include "node/format/stopped_node.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/backup/backup_verbs.h"
+#include "broker/node/backup/command.h"
+#include "broker/node/backup/node_mirror.h"
+#include "broker/node/backup/stored_backup.h"
+#include "broker/node/format/stopped_node.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/boot_time.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::node::backup {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "node/exit_status.h"
+#include "broker/node/exit_status.h"
 
 namespace highwater::node {
 

@@ -1,8 +1,8 @@
-#include "node/backup/batch_reader.h"
+#include "broker/node/backup/batch_reader.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
 

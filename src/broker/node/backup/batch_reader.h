@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "node/backup/blocking_files.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/node/backup/blocking_files.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/backup/blocking_files.h"
+#include "broker/node/backup/blocking_files.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -13,9 +13,9 @@
 #include <filesystem>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "io/linux/paths.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/paths.h"
 
 namespace highwater::node::backup {
 

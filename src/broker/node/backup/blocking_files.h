@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "io/file.h"
-#include "io/linux/descriptor.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/io/file.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::node::backup {
 

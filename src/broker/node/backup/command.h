@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/result.h"
-#include "node/config/load.h"
-#include "node/exit_status.h"
-#include "node/format/stopped_node.h"
+#include "broker/node/config/load.h"
+#include "broker/node/exit_status.h"
+#include "broker/node/format/stopped_node.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node::backup {
 

@@ -1,9 +1,9 @@
-#include "node/backup/log_cut.h"
+#include "broker/node/backup/log_cut.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::backup {
 

@@ -12,10 +12,10 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/txn/transaction.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/machines/txn/transaction.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/backup/log_cut.h"
+#include "broker/node/backup/log_cut.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::node::backup {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/backup/log_mirror.h"
+#include "broker/node/backup/log_mirror.h"
 
 #include <fmt/format.h>
 
@@ -7,16 +7,16 @@
 #include <iterator>
 #include <string_view>
 
-#include "engine/log/dirs/folder_evidence.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_extents.h"
-#include "engine/log/storage/tiered_log.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "io/linux/clock.h"
-#include "node/backup/batch_reader.h"
+#include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/node/backup/batch_reader.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::node::backup {
 

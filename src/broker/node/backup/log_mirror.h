@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
-#include "node/backup/log_cut.h"
-#include "node/backup/manifest.h"
-#include "node/backup/segment_copy.h"
+#include "broker/node/backup/log_cut.h"
+#include "broker/node/backup/manifest.h"
+#include "broker/node/backup/segment_copy.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/backup/log_mirror.h"
+#include "broker/node/backup/log_mirror.h"
 
 #include <doctest/doctest.h>
 
@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::node::backup {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/backup/manifest.h"
+#include "broker/node/backup/manifest.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -7,8 +7,8 @@
 #include <ctime>
 #include <iterator>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 

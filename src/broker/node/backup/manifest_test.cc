@@ -1,4 +1,4 @@
-#include "node/backup/manifest.h"
+#include "broker/node/backup/manifest.h"
 
 #include <doctest/doctest.h>
 

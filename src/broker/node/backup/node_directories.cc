@@ -1,12 +1,12 @@
-#include "node/backup/node_directories.h"
+#include "broker/node/backup/node_directories.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/try.h"
-#include "node/backup/blocking_files.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/blocking_files.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
 

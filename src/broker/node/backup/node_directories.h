@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/broker_settings.h"
-#include "node/backup/manifest.h"
+#include "broker/node/backup/manifest.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node::backup {
 

@@ -1,15 +1,15 @@
-#include "node/backup/node_mirror.h"
+#include "broker/node/backup/node_mirror.h"
 
 #include <fmt/format.h>
 
 #include <cstdint>
 #include <cstdlib>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/try.h"
-#include "io/linux/clock.h"
-#include "node/backup/transaction_states.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/transaction_states.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::backup {
 

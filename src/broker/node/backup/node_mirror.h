@@ -16,11 +16,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "node/backup/log_mirror.h"
-#include "node/backup/manifest.h"
-#include "node/backup/node_directories.h"
-#include "node/backup/root_files.h"
+#include "broker/node/backup/log_mirror.h"
+#include "broker/node/backup/manifest.h"
+#include "broker/node/backup/node_directories.h"
+#include "broker/node/backup/root_files.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/backup/restore_plan.h"
+#include "broker/node/backup/restore_plan.h"
 
 #include <doctest/doctest.h>
 

@@ -13,15 +13,15 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/try.h"
-#include "machines/configs/values.h"
-#include "node/backup/backup_verbs.h"
-#include "node/backup/command.h"
-#include "node/backup/node_directories.h"
-#include "node/backup/restored_state.h"
-#include "node/backup/stored_backup.h"
-#include "node/format/stopped_node.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/backup_verbs.h"
+#include "broker/node/backup/command.h"
+#include "broker/node/backup/node_directories.h"
+#include "broker/node/backup/restored_state.h"
+#include "broker/node/backup/stored_backup.h"
+#include "broker/node/format/stopped_node.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node::backup {
 

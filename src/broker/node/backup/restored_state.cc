@@ -1,4 +1,4 @@
-#include "node/backup/restored_state.h"
+#include "broker/node/backup/restored_state.h"
 
 #include <fmt/format.h>
 
@@ -7,14 +7,14 @@
 #include <optional>
 #include <utility>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "engine/quorum/metadata_log/metadata_loss.h"
-#include "foundation/base/try.h"
-#include "io/linux/linux_reactor.h"
-#include "node/backup/blocking_files.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/metadata_loss.h"
+#include "broker/node/backup/blocking_files.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::node::backup {
 

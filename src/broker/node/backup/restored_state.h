@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/broker_settings.h"
-#include "node/backup/backup_verbs.h"
-#include "node/backup/manifest.h"
-#include "node/backup/restore_plan.h"
+#include "broker/node/backup/backup_verbs.h"
+#include "broker/node/backup/manifest.h"
+#include "broker/node/backup/restore_plan.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node::backup {
 

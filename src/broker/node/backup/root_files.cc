@@ -1,11 +1,11 @@
-#include "node/backup/root_files.h"
+#include "broker/node/backup/root_files.h"
 
 #include <algorithm>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "node/backup/blocking_files.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/blocking_files.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 

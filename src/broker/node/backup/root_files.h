@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "foundation/base/result.h"
-#include "node/backup/manifest.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/node/backup/manifest.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node::backup {
 

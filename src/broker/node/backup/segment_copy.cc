@@ -1,4 +1,4 @@
-#include "node/backup/segment_copy.h"
+#include "broker/node/backup/segment_copy.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -7,11 +7,11 @@
 #include <array>
 #include <cstring>
 
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "io/linux/paths.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/io/linux/paths.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::node::backup {
 

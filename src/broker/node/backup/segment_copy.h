@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "io/linux/linux_reactor.h"
-#include "node/backup/blocking_files.h"
+#include "broker/node/backup/blocking_files.h"
+#include "common/foundation/base/result.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/backup/stored_backup.h"
+#include "broker/node/backup/stored_backup.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 #include <cstddef>
 #include <string_view>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "node/backup/batch_reader.h"
-#include "protocol/records/legacy.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/batch_reader.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::node::backup {
 

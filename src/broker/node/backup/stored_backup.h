@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "node/backup/blocking_files.h"
-#include "node/backup/manifest.h"
+#include "broker/node/backup/blocking_files.h"
+#include "broker/node/backup/manifest.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node::backup {
 

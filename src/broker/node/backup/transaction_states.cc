@@ -1,4 +1,4 @@
-#include "node/backup/transaction_states.h"
+#include "broker/node/backup/transaction_states.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -6,10 +6,10 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "machines/txn/state_log_records.h"
-#include "node/backup/batch_reader.h"
-#include "protocol/records/record_reader.h"
+#include "broker/machines/txn/state_log_records.h"
+#include "broker/node/backup/batch_reader.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::node::backup {
 

@@ -4,9 +4,9 @@
 #include <set>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "node/backup/log_cut.h"
-#include "node/backup/log_mirror.h"
+#include "broker/node/backup/log_cut.h"
+#include "broker/node/backup/log_mirror.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node::backup {
 

@@ -1,4 +1,4 @@
-#include "node/config/absolute_path.h"
+#include "broker/node/config/absolute_path.h"
 
 #include <unistd.h>
 

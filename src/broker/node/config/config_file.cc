@@ -1,4 +1,4 @@
-#include "node/config/config_file.h"
+#include "broker/node/config/config_file.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/properties.h"
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/values.h"
-#include "machines/sasl/ldap_settings.h"
-#include "program/text_file.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/sasl/ldap_settings.h"
+#include "common/program/text_file.h"
 
 namespace highwater::node {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

@@ -5,14 +5,14 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/base/properties.h"
-#include "foundation/base/utf8.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/configs/values.h"
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/configs/values.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

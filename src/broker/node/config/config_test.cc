@@ -4,8 +4,8 @@
 
 #include <fstream>
 
-#include "node/config/absolute_path.h"
-#include "node/config/load.h"
+#include "broker/node/config/absolute_path.h"
+#include "broker/node/config/load.h"
 
 namespace highwater::node {
 namespace {

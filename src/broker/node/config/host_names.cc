@@ -1,4 +1,4 @@
-#include "node/config/host_names.h"
+#include "broker/node/config/host_names.h"
 
 #include <netdb.h>
 #include <netinet/in.h>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
 
 #include <fmt/format.h>
 
@@ -6,19 +6,19 @@
 #include <array>
 #include <iterator>
 
-#include "auth/providers/config_providers.h"
-#include "auth/providers/references.h"
-#include "foundation/base/utf8.h"
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/plugin_settings.h"
-#include "machines/configs/values.h"
-#include "machines/configs/waiting.h"
-#include "machines/sasl/ldap_settings.h"
-#include "node/config/absolute_path.h"
-#include "node/config/config_file.h"
-#include "node/config/host_names.h"
-#include "node/config/slips.h"
+#include "broker/node/config/absolute_path.h"
+#include "broker/node/config/config_file.h"
+#include "broker/node/config/host_names.h"
+#include "broker/node/config/slips.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/auth/providers/references.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/plugin_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/configs/waiting.h"
+#include "common/machines/sasl/ldap_settings.h"
 
 namespace highwater::node {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/configs/broker_settings.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

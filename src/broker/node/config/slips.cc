@@ -1,14 +1,14 @@
-#include "node/config/slips.h"
+#include "broker/node/config/slips.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/utf8.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/values.h"
-#include "node/config/config_file.h"
+#include "broker/node/config/config_file.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

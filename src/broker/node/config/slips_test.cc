@@ -1,4 +1,4 @@
-#include "node/config/slips.h"
+#include "broker/node/config/slips.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // What Apache Kafka's own classes accept and refuse (golden/configuration/settings.txt, made by
-// tests/golden/ConfigVerdicts.java) is accepted and refused here, but where the line says why not.
+// tests/common/golden/ConfigVerdicts.java) is accepted and refused here, but where the line says why not.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
 
 namespace highwater::node {
 namespace {

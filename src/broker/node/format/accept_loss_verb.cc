@@ -1,4 +1,4 @@
-#include "node/format/accept_loss_verb.h"
+#include "broker/node/format/accept_loss_verb.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -9,17 +9,17 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/log/integrity/accepted_loss.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_extents.h"
-#include "node/config/load.h"
-#include "node/directory_locks.h"
-#include "node/format/accept_metadata_loss.h"
-#include "node/format/journal_verb.h"
-#include "node/format/stopped_node.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
+#include "broker/node/config/load.h"
+#include "broker/node/directory_locks.h"
+#include "broker/node/format/accept_metadata_loss.h"
+#include "broker/node/format/journal_verb.h"
+#include "broker/node/format/stopped_node.h"
 
 namespace highwater::node {
 namespace {

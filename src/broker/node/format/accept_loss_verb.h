@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/exit_status.h"
+#include "broker/node/exit_status.h"
 
 namespace highwater::node {
 

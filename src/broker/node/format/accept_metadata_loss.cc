@@ -1,4 +1,4 @@
-#include "node/format/accept_metadata_loss.h"
+#include "broker/node/format/accept_metadata_loss.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "engine/quorum/metadata_log/metadata_loss.h"
-#include "node/directory_locks.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/metadata_loss.h"
+#include "broker/node/directory_locks.h"
 
 namespace highwater::node {
 namespace {

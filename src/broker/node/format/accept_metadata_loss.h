@@ -1,11 +1,11 @@
 // `highwater accept-loss __cluster_metadata-0`: says what the metadata log of a stopped node has lost, and gives it up.
 #pragma once
 
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/configs/broker_settings.h"
-#include "node/format/accept_loss_verb.h"
+#include "broker/node/format/accept_loss_verb.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

@@ -1,11 +1,11 @@
-#include "node/format/feature_verbs.h"
+#include "broker/node/format/feature_verbs.h"
 
 #include <fmt/format.h>
 
 #include <cstdio>
 
-#include "machines/configs/values.h"
-#include "machines/metadata/features.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::node {
 namespace {

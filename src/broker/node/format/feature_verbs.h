@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/exit_status.h"
+#include "broker/node/exit_status.h"
 
 namespace highwater::node {
 

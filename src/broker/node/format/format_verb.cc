@@ -1,4 +1,4 @@
-#include "node/format/format_verb.h"
+#include "broker/node/format/format_verb.h"
 
 #include <fmt/format.h>
 #include <sys/random.h>
@@ -8,15 +8,15 @@
 #include <map>
 #include <set>
 
-#include "engine/quorum/metadata_log/format.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "foundation/base/check.h"
-#include "foundation/base/uuid.h"
-#include "io/linux/linux_reactor.h"
-#include "machines/configs/values.h"
-#include "node/config/load.h"
-#include "node/format/scram_arguments.h"
-#include "node/format/voter_arguments.h"
+#include "broker/engine/quorum/metadata_log/format.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/config/load.h"
+#include "broker/node/format/scram_arguments.h"
+#include "broker/node/format/voter_arguments.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

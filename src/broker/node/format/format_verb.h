@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "machines/configs/broker_settings.h"
-#include "node/exit_status.h"
+#include "broker/node/exit_status.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::engine {
 struct FormatOptions;

@@ -1,4 +1,4 @@
-#include "node/format/journal_verb.h"
+#include "broker/node/format/journal_verb.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -9,13 +9,13 @@
 #include <set>
 #include <utility>
 
-#include "engine/log/dirs/folder_evidence.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "foundation/base/log.h"
-#include "node/config/load.h"
-#include "node/directory_locks.h"
-#include "node/format/stopped_node.h"
+#include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/config/load.h"
+#include "broker/node/directory_locks.h"
+#include "broker/node/format/stopped_node.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::node {
 namespace {

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/dirs/journal_replay.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "node/exit_status.h"
+#include "broker/engine/log/dirs/journal_replay.h"
+#include "broker/node/exit_status.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/format/scram_arguments.h"
+#include "broker/node/format/scram_arguments.h"
 
 #include <fmt/core.h>
 
@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/scram.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/configs/values.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/scram.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

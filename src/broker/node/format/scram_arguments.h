@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/records.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/format/stopped_node.h"
+#include "broker/node/format/stopped_node.h"
 
 #include <fmt/format.h>
 #include <pwd.h>
@@ -10,10 +10,10 @@
 #include <optional>
 #include <utility>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "io/linux/linux_reactor.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::node {
 namespace {

@@ -5,12 +5,12 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "io/linux/linux_reactor.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "node/directory_locks.h"
-#include "node/exit_status.h"
+#include "broker/node/directory_locks.h"
+#include "broker/node/exit_status.h"
+#include "common/foundation/base/result.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

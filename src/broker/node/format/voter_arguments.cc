@@ -1,4 +1,4 @@
-#include "node/format/voter_arguments.h"
+#include "broker/node/format/voter_arguments.h"
 
 #include <fmt/core.h>
 
@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "machines/raft/voters.h"
+#include "broker/machines/raft/voters.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::node {
 

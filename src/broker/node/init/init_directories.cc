@@ -1,11 +1,11 @@
-#include "node/init/init_directories.h"
+#include "broker/node/init/init_directories.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>
 
-#include "engine/log/journal/journal_format.h"
+#include "broker/engine/log/journal/journal_format.h"
 
 namespace highwater::node {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::node {
 

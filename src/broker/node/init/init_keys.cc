@@ -1,19 +1,19 @@
-#include "node/init/init_keys.h"
+#include "broker/node/init/init_keys.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "auth/providers/config_providers.h"
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/broker_rules.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/plugin_settings.h"
-#include "machines/configs/values.h"
-#include "machines/configs/waiting.h"
-#include "machines/sasl/ldap_settings.h"
-#include "node/config/load.h"
-#include "node/config/slips.h"
+#include "broker/node/config/load.h"
+#include "broker/node/config/slips.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/broker_rules.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/plugin_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/configs/waiting.h"
+#include "common/machines/sasl/ldap_settings.h"
 
 namespace highwater::node {
 namespace {

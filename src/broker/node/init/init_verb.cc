@@ -1,4 +1,4 @@
-#include "node/init/init_verb.h"
+#include "broker/node/init/init_verb.h"
 
 #include <fmt/ranges.h>
 
@@ -7,13 +7,13 @@
 #include <optional>
 #include <set>
 
-#include "foundation/base/utf8.h"
-#include "io/linux/linux_reactor.h"
-#include "machines/configs/values.h"
-#include "node/config/config_file.h"
-#include "node/config/load.h"
-#include "node/init/init_directories.h"
-#include "node/init/init_keys.h"
+#include "broker/node/config/config_file.h"
+#include "broker/node/config/load.h"
+#include "broker/node/init/init_directories.h"
+#include "broker/node/init/init_keys.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "node/exit_status.h"
+#include "broker/node/exit_status.h"
 
 namespace highwater::node {
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "io/address_text.h"
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
+#include "common/io/address_text.h"
 
 namespace highwater::node::monitoring {
 namespace {

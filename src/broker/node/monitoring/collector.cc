@@ -1,27 +1,27 @@
-#include "node/monitoring/collector.h"
+#include "broker/node/monitoring/collector.h"
 
 #include <sys/resource.h>
 
 #include <algorithm>
 
-#include "engine/coordination/coordination_host.h"
-#include "engine/quorum/quorum.h"
-#include "engine/remote/reads/remote_reads.h"
-#include "engine/remote/tiering/remote_log_manager.h"
-#include "engine/replication/fetcher/fetcher.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "engine/replication/repair/disk_monitor.h"
-#include "engine/replication/repair/repairer.h"
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
-#include "engine/share/share_partitions.h"
-#include "foundation/base/try.h"
-#include "foundation/metrics/process.h"
-#include "node/monitoring/replica_sync.h"
-#include "node/partition_alerts.h"
-#include "server/handlers/fetch_sessions.h"
-#include "server/network/server.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "broker/engine/quorum/quorum.h"
+#include "broker/engine/remote/reads/remote_reads.h"
+#include "broker/engine/remote/tiering/remote_log_manager.h"
+#include "broker/engine/replication/fetcher/fetcher.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/repair/disk_monitor.h"
+#include "broker/engine/replication/repair/repairer.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/share/share_partitions.h"
+#include "broker/node/monitoring/replica_sync.h"
+#include "broker/node/partition_alerts.h"
+#include "broker/server/handlers/fetch_sessions.h"
+#include "broker/server/network/server.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/metrics/process.h"
 
 namespace highwater::node::monitoring {
 namespace {

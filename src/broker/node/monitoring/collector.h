@@ -1,10 +1,10 @@
 // Copies the state of a running node into a Snapshot, in slices of a few hundred items per loop iteration.
 #pragma once
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "node/components.h"
-#include "node/monitoring/core_caller.h"
-#include "node/monitoring/end_offset_reader.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/node/components.h"
+#include "broker/node/monitoring/core_caller.h"
+#include "broker/node/monitoring/end_offset_reader.h"
 
 namespace highwater::node::monitoring {
 

@@ -1,4 +1,4 @@
-#include "node/monitoring/core_caller.h"
+#include "broker/node/monitoring/core_caller.h"
 
 #include <chrono>
 

@@ -1,12 +1,12 @@
-#include "node/monitoring/end_offset_reader.h"
+#include "broker/node/monitoring/end_offset_reader.h"
 
 #include <chrono>
 #include <future>
 
-#include "engine/replication/partition/outcomes.h"
-#include "link/call.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::node::monitoring {
 namespace {

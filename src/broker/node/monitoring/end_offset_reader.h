@@ -2,10 +2,10 @@
 // reads, so it sends ListOffsets to their leaders, which may be Apache Kafka brokers.
 #pragma once
 
-#include "link/peers.h"
-#include "machines/configs/broker_settings.h"
-#include "node/monitoring/core_caller.h"
-#include "node/monitoring/snapshot.h"
+#include "broker/node/monitoring/core_caller.h"
+#include "broker/node/monitoring/snapshot.h"
+#include "common/link/peers.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node::monitoring {
 

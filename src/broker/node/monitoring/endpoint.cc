@@ -1,4 +1,4 @@
-#include "node/monitoring/endpoint.h"
+#include "broker/node/monitoring/endpoint.h"
 
 #include <openssl/crypto.h>
 #include <sys/statvfs.h>
@@ -8,13 +8,13 @@
 #include <fstream>
 #include <system_error>
 
-#include "foundation/metrics/process.h"
-#include "http/server/server.h"
-#include "io/address_text.h"
-#include "io/linux/clock.h"
-#include "node/listener_tls.h"
-#include "node/monitoring/collector.h"
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/listener_tls.h"
+#include "broker/node/monitoring/collector.h"
+#include "broker/node/monitoring/node_metrics.h"
+#include "common/foundation/metrics/process.h"
+#include "common/http/server/server.h"
+#include "common/io/address_text.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::node::monitoring {
 namespace {

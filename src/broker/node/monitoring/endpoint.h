@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "node/components.h"
-#include "node/monitoring/endpoint_settings.h"
+#include "broker/node/components.h"
+#include "broker/node/monitoring/endpoint_settings.h"
 
 namespace highwater::node::monitoring {
 

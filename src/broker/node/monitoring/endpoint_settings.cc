@@ -1,11 +1,11 @@
-#include "node/monitoring/endpoint_settings.h"
+#include "broker/node/monitoring/endpoint_settings.h"
 
 #include <algorithm>
 
-#include "http/url.h"
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/values.h"
-#include "node/listener_tls.h"
+#include "broker/node/listener_tls.h"
+#include "common/http/url.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node::monitoring {
 namespace {

@@ -1,8 +1,8 @@
 // The highwater.http.* keys of a node.
 #pragma once
 
-#include "http/server/options.h"
-#include "node/security.h"
+#include "broker/node/security.h"
+#include "common/http/server/options.h"
 
 namespace highwater::node::monitoring {
 

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "node/monitoring/node_metrics.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/node/monitoring/node_metrics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::monitoring {
 namespace {

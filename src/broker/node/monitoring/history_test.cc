@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
-#include "node/monitoring/offset_history.h"
-#include "node/monitoring/report.h"
+#include "broker/node/monitoring/offset_history.h"
+#include "broker/node/monitoring/report.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::node::monitoring {
 namespace {

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "node/monitoring/node_metrics.h"
-#include "protocol/api/api_table.h"
+#include "broker/node/monitoring/node_metrics.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::node::monitoring {
 namespace {

@@ -2,9 +2,9 @@
 // exactly one broker, so that sums over all nodes are right.
 #pragma once
 
-#include "node/monitoring/offset_history.h"
-#include "node/monitoring/report.h"
-#include "node/monitoring/snapshot.h"
+#include "broker/node/monitoring/offset_history.h"
+#include "broker/node/monitoring/report.h"
+#include "broker/node/monitoring/snapshot.h"
 
 namespace highwater::node::monitoring {
 

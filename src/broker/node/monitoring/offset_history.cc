@@ -1,4 +1,4 @@
-#include "node/monitoring/offset_history.h"
+#include "broker/node/monitoring/offset_history.h"
 
 #include <algorithm>
 #include <cmath>

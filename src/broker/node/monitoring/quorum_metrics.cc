@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <string>
 
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 

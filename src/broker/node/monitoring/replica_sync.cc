@@ -1,4 +1,4 @@
-#include "node/monitoring/replica_sync.h"
+#include "broker/node/monitoring/replica_sync.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,9 +1,9 @@
 // Whether a broker's replicas have caught up, so that a rolling restart may go on to the next broker.
 #pragma once
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::node::monitoring {
 

@@ -1,12 +1,12 @@
-#include "node/monitoring/replica_sync.h"
+#include "broker/node/monitoring/replica_sync.h"
 
 #include <doctest/doctest.h>
 
 #include <memory>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/snapshot.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::node::monitoring {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/monitoring/report.h"
+#include "broker/node/monitoring/report.h"
 
 #include <cmath>
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "foundation/metrics/text_writer.h"
+#include "common/foundation/metrics/text_writer.h"
 
 namespace highwater::node::monitoring {
 

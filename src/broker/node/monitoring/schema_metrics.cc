@@ -1,4 +1,4 @@
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 

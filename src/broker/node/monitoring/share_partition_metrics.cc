@@ -1,6 +1,6 @@
 #include <string>
 
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 namespace {

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/journal/journal.h"
-#include "engine/quorum/quorum_metrics.h"
-#include "engine/remote/reads/read_counters.h"
-#include "engine/remote/tiering/partition_stats.h"
-#include "engine/replication/repair/options.h"
-#include "engine/share/share_metrics.h"
-#include "node/disk_reserves.h"
-#include "server/network/server_metrics.h"
+#include "broker/engine/log/journal/journal.h"
+#include "broker/engine/quorum/quorum_metrics.h"
+#include "broker/engine/remote/reads/read_counters.h"
+#include "broker/engine/remote/tiering/partition_stats.h"
+#include "broker/engine/replication/repair/options.h"
+#include "broker/engine/share/share_metrics.h"
+#include "broker/node/disk_reserves.h"
+#include "broker/server/network/server_metrics.h"
 
 namespace highwater::node::monitoring {
 

@@ -1,7 +1,7 @@
 // Kafka: RemoteStorageMetrics.
 #include <algorithm>
 
-#include "node/monitoring/node_metrics.h"
+#include "broker/node/monitoring/node_metrics.h"
 
 namespace highwater::node::monitoring {
 namespace {

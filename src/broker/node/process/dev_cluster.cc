@@ -1,4 +1,4 @@
-#include "node/process/dev_cluster.h"
+#include "broker/node/process/dev_cluster.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -21,10 +21,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "node/config/load.h"
-#include "node/format/format_verb.h"
-#include "node/process/dev_services.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/config/load.h"
+#include "broker/node/format/format_verb.h"
+#include "broker/node/process/dev_services.h"
 
 namespace highwater::node {
 namespace {

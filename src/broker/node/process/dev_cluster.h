@@ -3,9 +3,9 @@
 // is killed to see what happens, is started again.
 #pragma once
 
-#include "node/exit_status.h"
-#include "node/process/dev_security.h"
-#include "node/process/run_node.h"
+#include "broker/node/exit_status.h"
+#include "broker/node/process/dev_security.h"
+#include "broker/node/process/run_node.h"
 
 namespace highwater::node {
 

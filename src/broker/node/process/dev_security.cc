@@ -1,4 +1,4 @@
-#include "node/process/dev_security.h"
+#include "broker/node/process/dev_security.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -12,13 +12,13 @@
 #include <ctime>
 #include <set>
 
-#include "foundation/base/properties.h"
-#include "foundation/crypto/secrets.h"
-#include "io/linux/paths.h"
-#include "io/tls/certificate_authority.h"
-#include "machines/configs/values.h"
-#include "node/config/absolute_path.h"
-#include "program/text_file.h"
+#include "broker/node/config/absolute_path.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/paths.h"
+#include "common/io/tls/certificate_authority.h"
+#include "common/machines/configs/values.h"
+#include "common/program/text_file.h"
 
 namespace highwater::node {
 namespace {

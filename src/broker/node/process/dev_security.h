@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "node/process/run_node.h"
+#include "broker/node/process/run_node.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/process/dev_services.h"
+#include "broker/node/process/dev_services.h"
 
 #include <fmt/core.h>
 #include <sys/prctl.h>
@@ -10,9 +10,9 @@
 #include <cstdio>
 #include <cstring>
 
-#include "io/linux/clock.h"
-#include "node/config/absolute_path.h"
-#include "program/launcher/service_verbs.h"
+#include "broker/node/config/absolute_path.h"
+#include "common/io/linux/clock.h"
+#include "common/program/launcher/service_verbs.h"
 
 namespace highwater::node {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <sys/types.h>
 
-#include "node/process/dev_security.h"
+#include "broker/node/process/dev_security.h"
 
 namespace highwater::node {
 

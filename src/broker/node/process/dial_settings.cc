@@ -1,8 +1,8 @@
-#include "node/process/dial_settings.h"
+#include "broker/node/process/dial_settings.h"
 
 #include <algorithm>
 
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 

@@ -2,8 +2,8 @@
 // buffer at 64 KiB and delay a failover by up to 10 seconds.
 #pragma once
 
-#include "io/linux/dial_options.h"
-#include "machines/configs/topic_settings.h"
+#include "common/io/linux/dial_options.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/process/dial_settings.h"
+#include "broker/node/process/dial_settings.h"
 
 #include <doctest/doctest.h>
 

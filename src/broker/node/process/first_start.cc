@@ -1,13 +1,13 @@
-#include "node/process/first_start.h"
+#include "broker/node/process/first_start.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "engine/quorum/metadata_log/format.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "io/reactor.h"
-#include "node/format/format_verb.h"
+#include "broker/engine/quorum/metadata_log/format.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/format/format_verb.h"
+#include "common/io/reactor.h"
 
 namespace highwater::node {
 namespace {

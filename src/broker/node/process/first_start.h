@@ -4,11 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/task.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/raft/voters.h"
+#include "broker/machines/raft/voters.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/task.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::io {
 class Reactor;

@@ -1,8 +1,8 @@
-#include "node/process/first_start.h"
+#include "broker/node/process/first_start.h"
 
 #include <doctest/doctest.h>
 
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
 
 namespace highwater::node {
 namespace {

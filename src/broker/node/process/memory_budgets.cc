@@ -1,11 +1,11 @@
-#include "node/process/memory_budgets.h"
+#include "broker/node/process/memory_budgets.h"
 
 #include <cstdint>
 #include <string>
 
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/values.h"
-#include "server/network/request_memory.h"
+#include "broker/server/network/request_memory.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <cstddef>
 
-#include "io/linux/resource_limits.h"
-#include "machines/configs/broker_settings.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 

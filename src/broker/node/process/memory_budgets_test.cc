@@ -1,8 +1,8 @@
-#include "node/process/memory_budgets.h"
+#include "broker/node/process/memory_budgets.h"
 
 #include <doctest/doctest.h>
 
-#include "node/config/load.h"
+#include "broker/node/config/load.h"
 
 namespace highwater::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/process/monitoring_start.h"
+#include "broker/node/process/monitoring_start.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // Opens the HTTP endpoint of a node process.
 #pragma once
 
-#include "node/monitoring/endpoint.h"
+#include "broker/node/monitoring/endpoint.h"
 
 namespace highwater::node {
 

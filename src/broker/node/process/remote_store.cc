@@ -1,4 +1,4 @@
-#include "node/process/remote_store.h"
+#include "broker/node/process/remote_store.h"
 
 #include <fmt/core.h>
 
@@ -8,18 +8,18 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/remote/storage/key_pairs.h"
-#include "foundation/base/properties.h"
-#include "foundation/base/try.h"
-#include "io/linux/identity/local_sources.h"
-#include "io/linux/resource_limits.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/values.h"
-#include "object_store/azure.h"
-#include "object_store/directory.h"
-#include "object_store/gcs.h"
-#include "object_store/s3.h"
-#include "object_store/threaded_store.h"
+#include "broker/engine/remote/storage/key_pairs.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/object_store/azure.h"
+#include "common/object_store/directory.h"
+#include "common/object_store/gcs.h"
+#include "common/object_store/s3.h"
+#include "common/object_store/threaded_store.h"
 
 namespace highwater::node {
 namespace {

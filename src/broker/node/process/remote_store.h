@@ -3,10 +3,10 @@
 
 #include <cstddef>
 
-#include "engine/remote/storage/remote_storage.h"
-#include "foundation/base/result.h"
-#include "machines/configs/topic_settings.h"
-#include "node/process/run_node.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/node/process/run_node.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::node {
 

@@ -1,4 +1,4 @@
-#include "node/process/run_node.h"
+#include "broker/node/process/run_node.h"
 
 #include <fmt/format.h>
 #include <signal.h>
@@ -12,24 +12,24 @@
 #include <optional>
 #include <system_error>
 
-#include "foundation/base/utf8.h"
-#include "io/address_text.h"
-#include "io/linux/cores.h"
-#include "io/linux/resource_limits.h"
-#include "io/linux/volume_calls.h"
-#include "node/config/load.h"
-#include "node/node.h"
-#include "node/process/dev_cluster.h"
-#include "node/process/dev_services.h"
-#include "node/process/dial_settings.h"
-#include "node/process/first_start.h"
-#include "node/process/memory_budgets.h"
-#include "node/process/monitoring_start.h"
-#include "node/process/remote_store.h"
-#include "node/security.h"
-#include "program/daemon/descriptor_limit.h"
-#include "program/daemon/signals.h"
-#include "program/daemon/supervisor.h"
+#include "broker/node/config/load.h"
+#include "broker/node/node.h"
+#include "broker/node/process/dev_cluster.h"
+#include "broker/node/process/dev_services.h"
+#include "broker/node/process/dial_settings.h"
+#include "broker/node/process/first_start.h"
+#include "broker/node/process/memory_budgets.h"
+#include "broker/node/process/monitoring_start.h"
+#include "broker/node/process/remote_store.h"
+#include "broker/node/security.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/address_text.h"
+#include "common/io/linux/cores.h"
+#include "common/io/linux/resource_limits.h"
+#include "common/io/linux/volume_calls.h"
+#include "common/program/daemon/descriptor_limit.h"
+#include "common/program/daemon/signals.h"
+#include "common/program/daemon/supervisor.h"
 
 namespace highwater::node {
 namespace {

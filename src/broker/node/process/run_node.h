@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "node/config/load.h"
-#include "node/exit_status.h"
-#include "node/process/first_start.h"
-#include "program/daemon/log_writer.h"
+#include "broker/node/config/load.h"
+#include "broker/node/exit_status.h"
+#include "broker/node/process/first_start.h"
+#include "common/program/daemon/log_writer.h"
 
 namespace highwater::node {
 

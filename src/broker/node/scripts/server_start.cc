@@ -8,8 +8,8 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "node/process/run_node.h"
-#include "node/scripts/kafka_scripts.h"
+#include "broker/node/process/run_node.h"
+#include "broker/node/scripts/kafka_scripts.h"
 
 namespace highwater::node {
 namespace {

@@ -15,12 +15,12 @@
 #include <optional>
 #include <ranges>
 
-#include "auth/providers/config_providers.h"
-#include "auth/providers/references.h"
-#include "machines/configs/values.h"
-#include "node/config/config_file.h"
-#include "node/exit_status.h"
-#include "node/scripts/kafka_scripts.h"
+#include "broker/node/config/config_file.h"
+#include "broker/node/exit_status.h"
+#include "broker/node/scripts/kafka_scripts.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/auth/providers/references.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::node {
 namespace {

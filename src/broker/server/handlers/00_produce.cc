@@ -14,21 +14,21 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/coordination/txn_writes.h"
-#include "engine/replication/replica_manager/append_calls.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/mirror.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/batch_validation.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/leader_hint.h"
-#include "server/network/dispatch.h"
-#include "server/network/pipeline.h"
+#include "broker/engine/coordination/txn_writes.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "broker/server/network/dispatch.h"
+#include "broker/server/network/pipeline.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_validation.h"
 
 namespace highwater::server {
 namespace {

@@ -6,22 +6,22 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/replication/partition/integrity.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "io/reactor.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/replica/follower_update.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "server/handlers/fetch_sessions.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/leader_hint.h"
-#include "server/handlers/negative_sizes.h"
-#include "server/network/authorizer.h"
-#include "server/network/server_metrics.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/replication/partition/integrity.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/machines/replica/follower_update.h"
+#include "broker/server/handlers/fetch_sessions.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "broker/server/handlers/negative_sizes.h"
+#include "broker/server/network/authorizer.h"
+#include "broker/server/network/server_metrics.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,11 +2,11 @@
 // v17 directory ids (KIP-853) · v18 the follower's watermark (KIP-1166)
 #include <algorithm>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::server {
 

@@ -5,13 +5,13 @@
 #include <set>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/leader_hint.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::server {
 namespace {

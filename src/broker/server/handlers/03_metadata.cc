@@ -5,18 +5,18 @@
 
 #include <algorithm>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/controller/topic_names.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
-#include "server/handlers/cluster_view.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
-#include "server/handlers/topic_creation.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/server/handlers/cluster_view.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "broker/server/handlers/topic_creation.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
 
 namespace highwater::server {
 namespace {

@@ -4,11 +4,11 @@
 #include <map>
 #include <utility>
 
-#include "protocol/api/versions.h"
-#include "protocol/messages/offset_commit_request.h"
-#include "protocol/messages/offset_commit_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_commit_response.h"
 
 namespace highwater::server {
 namespace {

@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/api/versions.h"
-#include "protocol/messages/offset_fetch_request.h"
-#include "protocol/messages/offset_fetch_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/offset_fetch_request.h"
+#include "common/protocol/messages/offset_fetch_response.h"
 
 namespace highwater::server {
 namespace {

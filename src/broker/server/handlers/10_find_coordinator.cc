@@ -6,16 +6,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/state_partition.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
-#include "server/handlers/cluster_view.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/topic_creation.h"
+#include "broker/engine/coordination/state_partition.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/handlers/cluster_view.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/topic_creation.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,11 +1,11 @@
 // JoinGroup: a member enters or re-enters a classic group and waits for the others.
 // v1 rebalance timeout · v4 the member comes back with its id (KIP-394) · v5 static members (KIP-345) · v6 flexible ·
 // v7 protocol type (KIP-559) · v8 reason (KIP-800) · v9 assignment may be skipped (KIP-814)
-#include "protocol/api/versions.h"
-#include "protocol/messages/join_group_request.h"
-#include "protocol/messages/join_group_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/join_group_request.h"
+#include "common/protocol/messages/join_group_response.h"
 
 namespace highwater::server {
 namespace {

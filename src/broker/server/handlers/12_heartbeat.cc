@@ -1,8 +1,8 @@
 // Heartbeat: a member of a classic group lives. v3 static members (KIP-345) · v4 flexible
-#include "protocol/messages/heartbeat_request.h"
-#include "protocol/messages/heartbeat_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/messages/heartbeat_request.h"
+#include "common/protocol/messages/heartbeat_response.h"
 
 namespace highwater::server {
 

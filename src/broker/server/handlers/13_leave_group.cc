@@ -1,9 +1,9 @@
 // LeaveGroup: members of a classic group go. v3 several at once, by instance id too (KIP-345) · v4 flexible · v5 reason
-#include "protocol/api/versions.h"
-#include "protocol/messages/leave_group_request.h"
-#include "protocol/messages/leave_group_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/leave_group_request.h"
+#include "common/protocol/messages/leave_group_response.h"
 
 namespace highwater::server {
 namespace {

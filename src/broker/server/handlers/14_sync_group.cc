@@ -1,10 +1,10 @@
 // SyncGroup: the leader of a classic group brings the assignment, every member fetches its own.
 // v3 static members (KIP-345) · v4 flexible · v5 protocol type and name (KIP-559)
-#include "protocol/api/versions.h"
-#include "protocol/messages/sync_group_request.h"
-#include "protocol/messages/sync_group_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/sync_group_request.h"
+#include "common/protocol/messages/sync_group_response.h"
 
 namespace highwater::server {
 

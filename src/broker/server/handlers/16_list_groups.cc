@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/messages/list_groups_request.h"
-#include "protocol/messages/list_groups_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/pace.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "common/protocol/messages/list_groups_request.h"
+#include "common/protocol/messages/list_groups_response.h"
 
 namespace highwater::server {
 namespace {

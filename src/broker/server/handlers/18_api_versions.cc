@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
-#include "machines/liveness/report.h"
-#include "machines/metadata/unstable_features.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/served_handlers.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/machines/liveness/report.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/served_handlers.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/unstable_features.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::server {
 namespace {

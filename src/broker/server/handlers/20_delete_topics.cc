@@ -5,15 +5,15 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/api/error_code.h"
-#include "protocol/api/quota_versions.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/delete_topics_request.h"
-#include "protocol/messages/delete_topics_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
-#include "server/handlers/topic_mutation.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "broker/server/handlers/topic_mutation.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/quota_versions.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/delete_topics_request.h"
+#include "common/protocol/messages/delete_topics_response.h"
 
 namespace highwater::server {
 

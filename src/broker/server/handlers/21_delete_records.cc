@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <map>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/delete_records_request.h"
-#include "protocol/messages/delete_records_response.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/delete_records_request.h"
+#include "common/protocol/messages/delete_records_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,17 +2,17 @@
 // v3 the producer names the id it had (KIP-360) · v4 PRODUCER_FENCED · v6, unstable: two-phase commit (KIP-939)
 #include <utility>
 
-#include "engine/coordination/txn_door.h"
-#include "engine/quorum/membership/producer_ids.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/init_producer_id_request.h"
-#include "protocol/messages/init_producer_id_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/txn_handlers.h"
-#include "server/network/authorizer.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/engine/quorum/membership/producer_ids.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "broker/server/network/authorizer.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/init_producer_id_request.h"
+#include "common/protocol/messages/init_producer_id_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,12 +1,12 @@
 // OffsetForLeaderEpoch: where an epoch ended, so that a consumer or a replica finds out whether its log was cut
 // (KIP-320). v3 replica id · v4 flexible
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/replica_id.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/leader_hint.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/replica_id.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
 
 namespace highwater::server {
 

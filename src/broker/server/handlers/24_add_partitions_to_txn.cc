@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/txn_door.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/add_partitions_to_txn_request.h"
-#include "protocol/messages/add_partitions_to_txn_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/add_partitions_to_txn_request.h"
+#include "common/protocol/messages/add_partitions_to_txn_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,14 +2,14 @@
 // v2 PRODUCER_FENCED (KIP-360) · v3 flexible
 #include <utility>
 
-#include "engine/coordination/state_partition.h"
-#include "engine/coordination/txn_door.h"
-#include "machines/configs/broker_settings.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/add_offsets_to_txn_request.h"
-#include "protocol/messages/add_offsets_to_txn_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/state_partition.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/add_offsets_to_txn_request.h"
+#include "common/protocol/messages/add_offsets_to_txn_response.h"
 
 namespace highwater::server {
 namespace {

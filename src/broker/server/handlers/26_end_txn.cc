@@ -1,10 +1,10 @@
 // EndTxn: commits or aborts a transaction.
 // v2 PRODUCER_FENCED (KIP-360) · v3 flexible · v5 the answer tells the next epoch (KIP-890)
-#include "engine/coordination/txn_door.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/end_txn_request.h"
-#include "protocol/messages/end_txn_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/end_txn_request.h"
+#include "common/protocol/messages/end_txn_response.h"
 
 namespace highwater::server {
 

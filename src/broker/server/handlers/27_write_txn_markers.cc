@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/markers.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/write_txn_markers_request.h"
-#include "protocol/messages/write_txn_markers_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/markers.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/write_txn_markers_request.h"
+#include "common/protocol/messages/write_txn_markers_response.h"
 
 namespace highwater::server {
 namespace {

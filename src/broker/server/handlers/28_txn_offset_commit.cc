@@ -4,14 +4,14 @@
 #include <optional>
 #include <utility>
 
-#include "engine/coordination/state_home.h"
-#include "engine/coordination/txn_writes.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/txn_offset_commit_request.h"
-#include "protocol/messages/txn_offset_commit_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/state_home.h"
+#include "broker/engine/coordination/txn_writes.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/txn_offset_commit_request.h"
+#include "common/protocol/messages/txn_offset_commit_response.h"
 
 namespace highwater::server {
 namespace {

@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
-#include "foundation/base/log_levels.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/controller/topic_names.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_configs_request.h"
-#include "protocol/messages/describe_configs_response.h"
-#include "server/handlers/broker_names.h"
-#include "server/handlers/config_values.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/server/handlers/broker_names.h"
+#include "broker/server/handlers/config_values.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "common/foundation/base/log_levels.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_configs_request.h"
+#include "common/protocol/messages/describe_configs_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,7 +1,7 @@
 // AlterConfigs: the whole configuration of a resource is replaced. Deprecated by KIP-339 and still used.
-#include "protocol/messages/alter_configs_request.h"
-#include "protocol/messages/alter_configs_response.h"
-#include "server/handlers/alter_configs.h"
+#include "broker/server/handlers/alter_configs.h"
+#include "common/protocol/messages/alter_configs_request.h"
+#include "common/protocol/messages/alter_configs_response.h"
 
 namespace highwater::server {
 

@@ -1,13 +1,13 @@
 // AlterReplicaLogDirs (KIP-113): logs move to another directory of this node. v2 flexible
 #include <map>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/alter_replica_log_dirs_request.h"
-#include "protocol/messages/alter_replica_log_dirs_response.h"
-#include "server/handlers/cordoned.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/cordoned.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/alter_replica_log_dirs_request.h"
+#include "common/protocol/messages/alter_replica_log_dirs_response.h"
 
 namespace highwater::server {
 namespace {

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_faults.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_log_dirs_request.h"
-#include "protocol/messages/describe_log_dirs_response.h"
-#include "server/handlers/cordoned.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_faults.h"
+#include "broker/server/handlers/cordoned.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_log_dirs_request.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::server {
 namespace {

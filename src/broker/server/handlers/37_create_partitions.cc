@@ -2,13 +2,13 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/api/quota_versions.h"
-#include "protocol/messages/create_partitions_request.h"
-#include "protocol/messages/create_partitions_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
-#include "server/handlers/topic_mutation.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "broker/server/handlers/topic_mutation.h"
+#include "common/protocol/api/quota_versions.h"
+#include "common/protocol/messages/create_partitions_request.h"
+#include "common/protocol/messages/create_partitions_response.h"
 
 namespace highwater::server {
 

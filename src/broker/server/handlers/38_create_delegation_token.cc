@@ -1,10 +1,10 @@
 // CreateDelegationToken: authorized here, decided by the controller.
 // v3 a token for another owner (KIP-373)
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/create_delegation_token_request.h"
-#include "protocol/messages/create_delegation_token_response.h"
-#include "server/handlers/authentication_handlers.h"
-#include "server/handlers/controller_call.h"
+#include "broker/server/handlers/authentication_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/create_delegation_token_request.h"
+#include "common/protocol/messages/create_delegation_token_response.h"
 
 namespace highwater::server {
 

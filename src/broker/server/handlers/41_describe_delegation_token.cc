@@ -2,15 +2,15 @@
 #include <algorithm>
 #include <set>
 
-#include "foundation/crypto/delegation_token.h"
-#include "io/reactor.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/describe_delegation_token_request.h"
-#include "protocol/messages/describe_delegation_token_response.h"
-#include "server/handlers/authentication_handlers.h"
+#include "broker/server/handlers/authentication_handlers.h"
+#include "common/foundation/crypto/delegation_token.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/describe_delegation_token_request.h"
+#include "common/protocol/messages/describe_delegation_token_response.h"
 
 namespace highwater::server {
 namespace {

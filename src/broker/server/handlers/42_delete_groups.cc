@@ -3,10 +3,10 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/messages/delete_groups_request.h"
-#include "protocol/messages/delete_groups_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/messages/delete_groups_request.h"
+#include "common/protocol/messages/delete_groups_response.h"
 
 namespace highwater::server {
 

@@ -1,10 +1,10 @@
 // ElectLeaders: handed to the controller. v1 unclean election and an error code on top (KIP-460)
 #include <utility>
 
-#include "protocol/messages/elect_leaders_request.h"
-#include "protocol/messages/elect_leaders_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/elect_leaders_request.h"
+#include "common/protocol/messages/elect_leaders_response.h"
 
 namespace highwater::server {
 

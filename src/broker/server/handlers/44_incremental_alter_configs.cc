@@ -1,7 +1,7 @@
 // IncrementalAlterConfigs: single keys are set, deleted, or their lists grown and shortened (KIP-339, KIP-412).
-#include "protocol/messages/incremental_alter_configs_request.h"
-#include "protocol/messages/incremental_alter_configs_response.h"
-#include "server/handlers/alter_configs.h"
+#include "broker/server/handlers/alter_configs.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
+#include "common/protocol/messages/incremental_alter_configs_response.h"
 
 namespace highwater::server {
 

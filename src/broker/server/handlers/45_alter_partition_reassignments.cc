@@ -1,10 +1,10 @@
 // AlterPartitionReassignments: handed to the controller. v1 may forbid another replication factor (KIP-860)
 #include <utility>
 
-#include "protocol/messages/alter_partition_reassignments_request.h"
-#include "protocol/messages/alter_partition_reassignments_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/alter_partition_reassignments_request.h"
+#include "common/protocol/messages/alter_partition_reassignments_response.h"
 
 namespace highwater::server {
 

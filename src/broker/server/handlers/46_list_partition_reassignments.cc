@@ -1,8 +1,8 @@
 // ListPartitionReassignments: answered by the controller, which knows what is on its way. Has no time limit in Kafka.
-#include "protocol/messages/list_partition_reassignments_request.h"
-#include "protocol/messages/list_partition_reassignments_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/list_partition_reassignments_request.h"
+#include "common/protocol/messages/list_partition_reassignments_response.h"
 
 namespace highwater::server {
 

@@ -2,10 +2,10 @@
 #include <map>
 #include <utility>
 
-#include "protocol/messages/offset_delete_request.h"
-#include "protocol/messages/offset_delete_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "common/protocol/messages/offset_delete_request.h"
+#include "common/protocol/messages/offset_delete_response.h"
 
 namespace highwater::server {
 namespace {

@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
-#include "machines/controller/quota_keys.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_client_quotas_request.h"
-#include "protocol/messages/describe_client_quotas_response.h"
-#include "server/handlers/handlers.h"
+#include "broker/machines/controller/quota_keys.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_client_quotas_request.h"
+#include "common/protocol/messages/describe_client_quotas_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,8 +1,8 @@
 // AlterClientQuotas: handed to the controller.
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/alter_client_quotas_request.h"
+#include "common/protocol/messages/alter_client_quotas_response.h"
 
 namespace highwater::server {
 

@@ -4,10 +4,10 @@
 #include <map>
 #include <string>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_user_scram_credentials_request.h"
-#include "protocol/messages/describe_user_scram_credentials_response.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_user_scram_credentials_request.h"
+#include "common/protocol/messages/describe_user_scram_credentials_response.h"
 
 namespace highwater::server {
 namespace {

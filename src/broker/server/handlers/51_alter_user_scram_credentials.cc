@@ -1,8 +1,8 @@
 // AlterUserScramCredentials: handed to the controller.
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/alter_user_scram_credentials_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/alter_user_scram_credentials_request.h"
+#include "common/protocol/messages/alter_user_scram_credentials_response.h"
 
 namespace highwater::server {
 

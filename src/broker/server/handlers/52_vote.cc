@@ -1,9 +1,9 @@
 // Vote: of a node that would lead the metadata log, or asks whether it would be elected.
 // v1 directory ids (KIP-853) · v2 the vote before the vote (KIP-996)
-#include "protocol/messages/vote_request.h"
-#include "protocol/messages/vote_response.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/vote_request.h"
+#include "common/protocol/messages/vote_response.h"
 
 namespace highwater::server {
 

@@ -1,8 +1,8 @@
 // BeginQuorumEpoch: of a node that leads the metadata log since its election. v1 directory ids, addresses (KIP-853)
-#include "protocol/messages/begin_quorum_epoch_request.h"
-#include "protocol/messages/begin_quorum_epoch_response.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/begin_quorum_epoch_request.h"
+#include "common/protocol/messages/begin_quorum_epoch_response.h"
 
 namespace highwater::server {
 

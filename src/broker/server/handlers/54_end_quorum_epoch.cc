@@ -1,9 +1,9 @@
 // EndQuorumEpoch: of a node that leads the metadata log no more, and says who could.
 // v1 directory ids, addresses (KIP-853)
-#include "protocol/messages/end_quorum_epoch_request.h"
-#include "protocol/messages/end_quorum_epoch_response.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/end_quorum_epoch_request.h"
+#include "common/protocol/messages/end_quorum_epoch_response.h"
 
 namespace highwater::server {
 

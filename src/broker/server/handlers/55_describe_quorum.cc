@@ -1,9 +1,9 @@
 // DescribeQuorum: leader, voters and high watermark of the metadata log, on both kinds of listeners.
 // v1 times of the last fetch (KIP-836) · v2 directory ids, listeners, messages (KIP-853)
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/describe_quorum_request.h"
+#include "common/protocol/messages/describe_quorum_response.h"
 
 namespace highwater::server {
 

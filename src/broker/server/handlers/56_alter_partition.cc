@@ -1,9 +1,9 @@
 // AlterPartition: the leader of partitions proposes their in-sync replicas (KIP-497).
 // v2 topic ids · v3 epochs of the brokers (KIP-903)
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
 
 namespace highwater::server {
 

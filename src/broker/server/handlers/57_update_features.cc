@@ -1,11 +1,11 @@
 // UpdateFeatures: handed to the controller. v1 upgrade types and validate only (KIP-778) · v2 no result per feature
 #include <utility>
 
-#include "protocol/api/versions.h"
-#include "protocol/messages/update_features_request.h"
-#include "protocol/messages/update_features_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
 
 namespace highwater::server {
 

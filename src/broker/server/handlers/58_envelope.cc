@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/wire/reader.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/default_principal_data.h"
-#include "protocol/messages/envelope_request.h"
-#include "protocol/messages/envelope_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
-#include "server/network/authorizer.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "broker/server/network/authorizer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/default_principal_data.h"
+#include "common/protocol/messages/envelope_request.h"
+#include "common/protocol/messages/envelope_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,9 +1,9 @@
 // FetchSnapshot: a part of a snapshot of the metadata log, for nodes whose own log ends before the leader's begins.
 // v1 directory ids, address of the leader (KIP-853)
-#include "protocol/messages/fetch_snapshot_request.h"
-#include "protocol/messages/fetch_snapshot_response.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/fetch_snapshot_request.h"
+#include "common/protocol/messages/fetch_snapshot_response.h"
 
 namespace highwater::server {
 

@@ -6,17 +6,17 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/quorum/raft/raft_service.h"
-#include "io/reactor.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/metadata/features.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "server/handlers/cluster_view.h"
-#include "server/handlers/describe_access.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/quorum/raft/raft_service.h"
+#include "broker/server/handlers/cluster_view.h"
+#include "broker/server/handlers/describe_access.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,14 +2,14 @@
 #include <map>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
-#include "machines/controller/refusals.h"
-#include "machines/controller/topic_names.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_producers_request.h"
-#include "protocol/messages/describe_producers_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_producers_request.h"
+#include "common/protocol/messages/describe_producers_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,10 +1,10 @@
 // BrokerRegistration: a broker joins the cluster, fenced at first (KIP-631).
 // v2 directory ids (KIP-858) · v3 epoch of the last clean stop (KIP-966) · v4 features from level 0 on
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
 
 namespace highwater::server {
 

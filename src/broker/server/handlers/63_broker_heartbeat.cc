@@ -2,13 +2,13 @@
 // v1 directories that went offline (KIP-858) · v2 cordoned directories (KIP-1066)
 #include <utility>
 
-#include "machines/liveness/lease_request.h"
-#include "machines/liveness/report.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/log_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/machines/liveness/lease_request.h"
+#include "broker/machines/liveness/report.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/log_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
 
 namespace highwater::server {
 

@@ -1,8 +1,8 @@
 // UnregisterBroker: handed to the controller.
-#include "protocol/messages/unregister_broker_request.h"
-#include "protocol/messages/unregister_broker_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/unregister_broker_request.h"
+#include "common/protocol/messages/unregister_broker_response.h"
 
 namespace highwater::server {
 

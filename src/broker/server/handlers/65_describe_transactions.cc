@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/txn_door.h"
-#include "protocol/messages/describe_transactions_request.h"
-#include "protocol/messages/describe_transactions_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/protocol/messages/describe_transactions_request.h"
+#include "common/protocol/messages/describe_transactions_response.h"
 
 namespace highwater::server {
 namespace {

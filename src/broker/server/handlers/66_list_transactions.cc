@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/txn_door.h"
-#include "io/reactor.h"
-#include "protocol/messages/list_transactions_request.h"
-#include "protocol/messages/list_transactions_response.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/engine/coordination/txn_door.h"
+#include "broker/server/handlers/txn_handlers.h"
+#include "common/io/reactor.h"
+#include "common/protocol/messages/list_transactions_request.h"
+#include "common/protocol/messages/list_transactions_response.h"
 
 namespace highwater::server {
 namespace {

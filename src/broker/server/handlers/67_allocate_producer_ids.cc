@@ -1,8 +1,8 @@
 // AllocateProducerIds: of a broker, handed to the controller.
-#include "protocol/messages/allocate_producer_ids_request.h"
-#include "protocol/messages/allocate_producer_ids_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/allocate_producer_ids_request.h"
+#include "common/protocol/messages/allocate_producer_ids_response.h"
 
 namespace highwater::server {
 

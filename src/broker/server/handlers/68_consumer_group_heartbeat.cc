@@ -1,10 +1,10 @@
 // ConsumerGroupHeartbeat (KIP-848): a member of a consumer group joins, lives, moves partitions and leaves.
 // v1 regular expressions, ids made by members (KIP-1082)
-#include "protocol/messages/consumer_group_heartbeat_request.h"
-#include "protocol/messages/consumer_group_heartbeat_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
+#include "common/protocol/messages/consumer_group_heartbeat_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,9 +1,9 @@
 // ConsumerGroupDescribe (KIP-848): consumer groups with their members and assignments. v1 kinds of members
-#include "protocol/messages/consumer_group_describe_request.h"
-#include "protocol/messages/consumer_group_describe_response.h"
-#include "server/handlers/group_description.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/server/handlers/group_description.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/consumer_group_describe_request.h"
+#include "common/protocol/messages/consumer_group_describe_response.h"
 
 namespace highwater::server {
 namespace {

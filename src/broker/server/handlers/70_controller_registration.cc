@@ -1,8 +1,8 @@
 // ControllerRegistration: another controller tells where it listens and what it knows (KIP-919).
-#include "protocol/messages/controller_registration_request.h"
-#include "protocol/messages/controller_registration_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/controller_registration_request.h"
+#include "common/protocol/messages/controller_registration_response.h"
 
 namespace highwater::server {
 

@@ -1,10 +1,10 @@
 // GetTelemetrySubscriptions: which metrics a client is to push, and how often (KIP-714). Answered as by a Kafka broker
 // without a receiver, which does not advertise it: subscriptions hold, and nobody gets what is pushed.
-#include "protocol/api/error_code.h"
-#include "protocol/messages/get_telemetry_subscriptions_request.h"
-#include "protocol/messages/get_telemetry_subscriptions_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/telemetry_subscriptions.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/telemetry_subscriptions.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/get_telemetry_subscriptions_request.h"
+#include "common/protocol/messages/get_telemetry_subscriptions_response.h"
 
 namespace highwater::server {
 namespace {

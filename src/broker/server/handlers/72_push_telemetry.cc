@@ -3,14 +3,14 @@
 #include <array>
 #include <memory>
 
-#include "foundation/compress/decompressor.h"
-#include "io/on_worker.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/push_telemetry_request.h"
-#include "protocol/messages/push_telemetry_response.h"
-#include "protocol/records/codecs.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/telemetry_subscriptions.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/telemetry_subscriptions.h"
+#include "common/foundation/compress/decompressor.h"
+#include "common/io/on_worker.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/push_telemetry_request.h"
+#include "common/protocol/messages/push_telemetry_response.h"
+#include "common/protocol/records/codecs.h"
 
 namespace highwater::server {
 namespace {

@@ -1,8 +1,8 @@
 // AssignReplicasToDirs: of a broker, handed on to the controller (KIP-858).
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::server {
 

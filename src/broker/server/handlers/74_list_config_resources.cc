@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/list_config_resources_request.h"
-#include "protocol/messages/list_config_resources_response.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/list_config_resources_request.h"
+#include "common/protocol/messages/list_config_resources_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,15 +2,15 @@
 #include <algorithm>
 #include <set>
 
-#include "machines/configs/broker_settings.h"
-#include "machines/controller/topic_names.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/describe_topic_partitions_request.h"
-#include "protocol/messages/describe_topic_partitions_response.h"
-#include "server/handlers/cluster_view.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/server/handlers/cluster_view.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/describe_topic_partitions_request.h"
+#include "common/protocol/messages/describe_topic_partitions_response.h"
 
 namespace highwater::server {
 namespace {

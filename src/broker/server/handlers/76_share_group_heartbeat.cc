@@ -1,9 +1,9 @@
 // ShareGroupHeartbeat (KIP-932): a member of a share group joins, stays and leaves.
-#include "protocol/messages/share_group_heartbeat_request.h"
-#include "protocol/messages/share_group_heartbeat_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
+#include "common/protocol/messages/share_group_heartbeat_response.h"
 
 namespace highwater::server {
 

@@ -4,17 +4,17 @@
 #include <map>
 #include <utility>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
-#include "engine/share/share_partitions.h"
-#include "io/reactor.h"
-#include "machines/configs/broker_settings.h"
-#include "protocol/messages/share_fetch_request.h"
-#include "protocol/messages/share_fetch_response.h"
-#include "server/handlers/leader_hint.h"
-#include "server/handlers/share_call.h"
-#include "server/network/server_metrics.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/share/share_partitions.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "broker/server/handlers/share_call.h"
+#include "broker/server/network/server_metrics.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/messages/share_fetch_request.h"
+#include "common/protocol/messages/share_fetch_response.h"
 
 namespace highwater::server {
 namespace {

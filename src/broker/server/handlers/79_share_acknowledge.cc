@@ -2,12 +2,12 @@
 // v2 renewal (KIP-1222)
 #include <utility>
 
-#include "engine/share/share_node.h"
-#include "engine/share/share_partitions.h"
-#include "protocol/messages/share_acknowledge_request.h"
-#include "protocol/messages/share_acknowledge_response.h"
-#include "server/handlers/leader_hint.h"
-#include "server/handlers/share_call.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/share/share_partitions.h"
+#include "broker/server/handlers/leader_hint.h"
+#include "broker/server/handlers/share_call.h"
+#include "common/protocol/messages/share_acknowledge_request.h"
+#include "common/protocol/messages/share_acknowledge_response.h"
 
 namespace highwater::server {
 

@@ -1,9 +1,9 @@
 // AddRaftVoter: a controller votes on the metadata log from now on (KIP-853). v1 answered before it is committed
 // (KIP-1186)
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
 
 namespace highwater::server {
 

@@ -1,8 +1,8 @@
 // RemoveRaftVoter: a controller votes on the metadata log no more (KIP-853).
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
 
 namespace highwater::server {
 

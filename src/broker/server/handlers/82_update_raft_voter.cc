@@ -1,8 +1,8 @@
 // UpdateRaftVoter: a voter tells the leader of the metadata log where it listens and what it knows (KIP-853).
-#include "protocol/messages/update_raft_voter_request.h"
-#include "protocol/messages/update_raft_voter_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "common/protocol/messages/update_raft_voter_request.h"
+#include "common/protocol/messages/update_raft_voter_response.h"
 
 namespace highwater::server {
 

@@ -4,15 +4,15 @@
 
 #include <utility>
 
-#include "machines/controller/topic_names.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/streams_group_heartbeat_request.h"
-#include "protocol/messages/streams_group_heartbeat_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
-#include "server/handlers/topic_creation.h"
-#include "server/handlers/topology_topics.h"
+#include "broker/machines/controller/topic_names.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "broker/server/handlers/topic_creation.h"
+#include "broker/server/handlers/topology_topics.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/streams_group_heartbeat_request.h"
+#include "common/protocol/messages/streams_group_heartbeat_response.h"
 
 namespace highwater::server {
 namespace {

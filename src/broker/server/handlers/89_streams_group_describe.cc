@@ -1,10 +1,10 @@
 // StreamsGroupDescribe (KIP-1071): streams groups with their topology, members and tasks.
-#include "protocol/messages/streams_group_describe_request.h"
-#include "protocol/messages/streams_group_describe_response.h"
-#include "server/handlers/group_description.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
-#include "server/handlers/topology_topics.h"
+#include "broker/server/handlers/group_description.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "broker/server/handlers/topology_topics.h"
+#include "common/protocol/messages/streams_group_describe_request.h"
+#include "common/protocol/messages/streams_group_describe_response.h"
 
 namespace highwater::server {
 namespace {

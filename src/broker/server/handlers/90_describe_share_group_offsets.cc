@@ -4,14 +4,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/coordination/end_offset_client.h"
-#include "engine/coordination/share_persister.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "protocol/messages/describe_share_group_offsets_request.h"
-#include "protocol/messages/describe_share_group_offsets_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/engine/coordination/end_offset_client.h"
+#include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/describe_share_group_offsets_request.h"
+#include "common/protocol/messages/describe_share_group_offsets_response.h"
 
 namespace highwater::server {
 namespace {

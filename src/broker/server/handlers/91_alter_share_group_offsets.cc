@@ -1,9 +1,9 @@
 // AlterShareGroupOffsets (KIP-932): sets the start offsets of an empty share group, which is created if necessary.
-#include "protocol/messages/alter_share_group_offsets_request.h"
-#include "protocol/messages/alter_share_group_offsets_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/alter_share_group_offsets_request.h"
+#include "common/protocol/messages/alter_share_group_offsets_response.h"
 
 namespace highwater::server {
 

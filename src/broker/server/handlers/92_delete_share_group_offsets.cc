@@ -1,9 +1,9 @@
 // DeleteShareGroupOffsets (KIP-932): deletes the state that an empty share group has for some topics.
-#include "protocol/messages/delete_share_group_offsets_request.h"
-#include "protocol/messages/delete_share_group_offsets_response.h"
-#include "server/handlers/group_call.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/group_protocols.h"
+#include "broker/server/handlers/group_call.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/group_protocols.h"
+#include "common/protocol/messages/delete_share_group_offsets_request.h"
+#include "common/protocol/messages/delete_share_group_offsets_response.h"
 
 namespace highwater::server {
 

@@ -2,10 +2,10 @@
 
 #include <type_traits>
 
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "server/handlers/handlers.h"
-#include "server/network/pipeline.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/network/pipeline.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::server {
 namespace {

@@ -2,21 +2,21 @@
 
 #include <fmt/core.h>
 
-#include "machines/access/acl_filter.h"
-#include "machines/access/acl_warnings.h"
-#include "machines/configs/broker_settings.h"
-#include "protocol/messages/create_acls_request.h"
-#include "protocol/messages/create_acls_response.h"
-#include "protocol/messages/delete_acls_request.h"
-#include "protocol/messages/delete_acls_response.h"
-#include "protocol/messages/describe_acls_request.h"
-#include "protocol/messages/describe_acls_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/pace.h"
-#include "server/network/authorizer.h"
-#include "server/network/peer_text.h"
-#include "server/network/pipeline.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/pace.h"
+#include "broker/server/network/authorizer.h"
+#include "broker/server/network/peer_text.h"
+#include "broker/server/network/pipeline.h"
+#include "common/machines/access/acl_filter.h"
+#include "common/machines/access/acl_warnings.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/messages/create_acls_request.h"
+#include "common/protocol/messages/create_acls_response.h"
+#include "common/protocol/messages/delete_acls_request.h"
+#include "common/protocol/messages/delete_acls_response.h"
+#include "common/protocol/messages/describe_acls_request.h"
+#include "common/protocol/messages/describe_acls_response.h"
 
 namespace highwater::server {
 namespace {

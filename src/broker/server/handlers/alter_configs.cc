@@ -1,6 +1,6 @@
-#include "server/handlers/alter_configs.h"
+#include "broker/server/handlers/alter_configs.h"
 
-#include "machines/configs/broker_settings.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::server {
 

@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "io/on_worker.h"
-#include "server/handlers/config_changes.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/server/handlers/config_changes.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/io/on_worker.h"
 
 namespace highwater::server {
 

@@ -3,8 +3,8 @@
 
 #include <span>
 
-#include "protocol/messages/fwd.h"
-#include "server/network/answer.h"
+#include "broker/server/network/answer.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::server {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::server {
 

@@ -1,10 +1,10 @@
-#include "server/handlers/client_match.h"
+#include "broker/server/handlers/client_match.h"
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/regex/regex.h"
-#include "machines/configs/values.h"
+#include "common/foundation/regex/regex.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/handlers/cluster_view.h"
+#include "broker/server/handlers/cluster_view.h"
 
 #include <algorithm>
 

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/random.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::server {
 

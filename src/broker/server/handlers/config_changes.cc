@@ -1,4 +1,4 @@
-#include "server/handlers/config_changes.h"
+#include "broker/server/handlers/config_changes.h"
 
 #include <fmt/format.h>
 
@@ -6,16 +6,16 @@
 #include <set>
 #include <utility>
 
-#include "io/reactor.h"
-#include "machines/configs/alter_op.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
-#include "machines/controller/limits.h"
-#include "machines/controller/refusals.h"
-#include "server/handlers/broker_names.h"
-#include "server/handlers/logger_changes.h"
-#include "server/network/config_validator.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/server/handlers/broker_names.h"
+#include "broker/server/handlers/logger_changes.h"
+#include "broker/server/network/config_validator.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::server {
 namespace {

@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "io/task.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
-#include "server/handlers/pace.h"
-#include "server/network/request_context.h"
+#include "broker/server/handlers/pace.h"
+#include "broker/server/network/request_context.h"
+#include "common/io/task.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

@@ -1,9 +1,9 @@
-#include "server/handlers/config_values.h"
+#include "broker/server/handlers/config_values.h"
 
 #include <algorithm>
 
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::server {
 namespace {

@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/wire/values.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/config_table.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/config_source.h"
+#include "common/foundation/wire/values.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/config_source.h"
 
 namespace highwater::server {
 

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "machines/controller/refusals.h"
-#include "protocol/api/error_code.h"
-#include "server/network/request_context.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/server/network/request_context.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

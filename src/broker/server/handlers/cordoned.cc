@@ -1,10 +1,10 @@
-#include "server/handlers/cordoned.h"
+#include "broker/server/handlers/cordoned.h"
 
 #include <algorithm>
 
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/values.h"
-#include "machines/metadata/features.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::server {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/configs/broker_settings.h"
-#include "machines/metadata/image.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::server {
 

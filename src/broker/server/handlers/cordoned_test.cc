@@ -1,12 +1,12 @@
 // Which directories are shown as cordoned.
-#include "server/handlers/cordoned.h"
+#include "broker/server/handlers/cordoned.h"
 
 #include <doctest/doctest.h>
 
 #include <memory>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::server {
 namespace {

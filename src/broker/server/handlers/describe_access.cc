@@ -1,13 +1,13 @@
-#include "server/handlers/describe_access.h"
+#include "broker/server/handlers/describe_access.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "auth/server/group_sources.h"
-#include "protocol/api/principal_text.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "server/network/authorizer.h"
+#include "broker/auth/group_sources.h"
+#include "broker/server/network/authorizer.h"
+#include "common/protocol/api/principal_text.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
 
 namespace highwater::server {
 namespace {

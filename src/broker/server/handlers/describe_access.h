@@ -2,10 +2,10 @@
 // about users and groups (docs/formats/wire.md).
 #pragma once
 
-#include "io/task.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
+#include "common/io/task.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::server {
 

@@ -1,12 +1,12 @@
 // DescribeClientQuotas and DescribeUserScramCredentials, from the image.
 #include <doctest/doctest.h>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_client_quotas_request.h"
-#include "protocol/messages/describe_client_quotas_response.h"
-#include "protocol/messages/describe_user_scram_credentials_request.h"
-#include "protocol/messages/describe_user_scram_credentials_response.h"
-#include "server/handlers/test_asking.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_client_quotas_request.h"
+#include "common/protocol/messages/describe_client_quotas_response.h"
+#include "common/protocol/messages/describe_user_scram_credentials_request.h"
+#include "common/protocol/messages/describe_user_scram_credentials_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,9 +1,9 @@
 // What is refused before anybody is asked; what is handed on is tested with Apache's brokers (tests/interop).
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/default_principal_data.h"
-#include "protocol/messages/envelope_request.h"
-#include "protocol/messages/envelope_response.h"
-#include "server/handlers/test_asking.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/default_principal_data.h"
+#include "common/protocol/messages/envelope_request.h"
+#include "common/protocol/messages/envelope_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,9 +1,9 @@
-#include "server/handlers/fetch_sessions.h"
+#include "broker/server/handlers/fetch_sessions.h"
 
 #include <algorithm>
 #include <limits>
 
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
 
 namespace highwater::server {
 namespace {

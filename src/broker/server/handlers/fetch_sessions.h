@@ -21,13 +21,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
-#include "machines/metadata/acl_index.h"
-#include "protocol/api/error_code.h"
-#include "server/network/belongings.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/server/network/belongings.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/metadata/acl_index.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

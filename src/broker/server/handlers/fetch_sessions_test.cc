@@ -1,8 +1,8 @@
-#include "server/handlers/fetch_sessions.h"
+#include "broker/server/handlers/fetch_sessions.h"
 
 #include <doctest/doctest.h>
 
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
 
 namespace highwater::server {
 namespace {

@@ -1,10 +1,10 @@
 #include <doctest/doctest.h>
 
-#include "engine/coordination/state_partition.h"
-#include "protocol/api/internal_topics.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
-#include "server/handlers/test_asking.h"
+#include "broker/engine/coordination/state_partition.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/find_coordinator_request.h"
+#include "common/protocol/messages/find_coordinator_response.h"
 
 namespace highwater::server {
 namespace {

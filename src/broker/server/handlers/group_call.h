@@ -5,10 +5,10 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/coordination/group_door.h"
-#include "server/network/authorizer.h"
-#include "server/network/client_host.h"
-#include "server/network/request_context.h"
+#include "broker/engine/coordination/group_door.h"
+#include "broker/server/network/authorizer.h"
+#include "broker/server/network/client_host.h"
+#include "broker/server/network/request_context.h"
 
 namespace highwater::server {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/handlers/group_call.h"
+#include "broker/server/handlers/group_call.h"
 
 namespace highwater::server {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <string>
 
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::server {
 

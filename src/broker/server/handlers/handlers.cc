@@ -1,14 +1,14 @@
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/handlers.h"
 
 #include <algorithm>
 #include <vector>
 
-#include "server/handlers/authentication_handlers.h"
-#include "server/handlers/group_handlers.h"
-#include "server/handlers/quorum_handlers.h"
-#include "server/handlers/share_partition_handlers.h"
-#include "server/handlers/share_state_handlers.h"
-#include "server/handlers/txn_handlers.h"
+#include "broker/server/handlers/authentication_handlers.h"
+#include "broker/server/handlers/group_handlers.h"
+#include "broker/server/handlers/quorum_handlers.h"
+#include "broker/server/handlers/share_partition_handlers.h"
+#include "broker/server/handlers/share_state_handlers.h"
+#include "broker/server/handlers/txn_handlers.h"
 
 namespace highwater::server {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <span>
 
-#include "protocol/messages/fwd.h"
-#include "server/network/dispatch.h"
+#include "broker/server/network/dispatch.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::server {
 

@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/replica_manager/idle_reads.h"
-#include "engine/replication/replica_manager/read_wait.h"
-#include "engine/test_node/test_rig.h"
-#include "machines/replica/follower_update.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "server/handlers/fetch_sessions.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/test_asking.h"
+#include "broker/engine/replication/replica_manager/idle_reads.h"
+#include "broker/engine/replication/replica_manager/read_wait.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "broker/machines/replica/follower_update.h"
+#include "broker/server/handlers/fetch_sessions.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::server {
 namespace {

@@ -4,10 +4,10 @@
 
 #include <vector>
 
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
-#include "server/handlers/cluster_view.h"
-#include "server/network/request_context.h"
+#include "broker/server/handlers/cluster_view.h"
+#include "broker/server/network/request_context.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "engine/quorum/controller/broker_connections.h"
-#include "engine/quorum/raft/raft_service.h"
-#include "server/network/request_context.h"
+#include "broker/engine/quorum/controller/broker_connections.h"
+#include "broker/engine/quorum/raft/raft_service.h"
+#include "broker/server/network/request_context.h"
 
 namespace highwater::server {
 

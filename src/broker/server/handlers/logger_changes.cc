@@ -1,11 +1,11 @@
-#include "server/handlers/logger_changes.h"
+#include "broker/server/handlers/logger_changes.h"
 
 #include <fmt/format.h>
 
-#include "foundation/base/log_levels.h"
-#include "machines/configs/alter_op.h"
-#include "machines/configs/broker_settings.h"
-#include "server/handlers/broker_names.h"
+#include "broker/server/handlers/broker_names.h"
+#include "common/foundation/base/log_levels.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::server {
 namespace {

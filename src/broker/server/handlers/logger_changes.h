@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "server/handlers/config_changes.h"
+#include "broker/server/handlers/config_changes.h"
 
 namespace highwater::server {
 

@@ -4,19 +4,19 @@
 #include <memory>
 #include <string>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/describe_cluster_request.h"
-#include "protocol/messages/describe_cluster_response.h"
-#include "protocol/messages/describe_configs_request.h"
-#include "protocol/messages/describe_configs_response.h"
-#include "protocol/messages/describe_topic_partitions_request.h"
-#include "protocol/messages/describe_topic_partitions_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/metadata_response.h"
-#include "server/handlers/handlers.h"
-#include "server/handlers/test_asking.h"
+#include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
+#include "common/protocol/messages/describe_configs_request.h"
+#include "common/protocol/messages/describe_configs_response.h"
+#include "common/protocol/messages/describe_topic_partitions_request.h"
+#include "common/protocol/messages/describe_topic_partitions_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/metadata_response.h"
 
 namespace highwater::server {
 namespace {

@@ -1,9 +1,9 @@
-#include "server/handlers/negative_sizes.h"
+#include "broker/server/handlers/negative_sizes.h"
 
 #include <cstddef>
 #include <utility>
 
-#include "engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::server {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "io/future.h"
-#include "server/network/request_context.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/server/network/request_context.h"
+#include "common/io/future.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "server/handlers/negative_sizes.h"
+#include "broker/server/handlers/negative_sizes.h"
 
 #include <doctest/doctest.h>
 
@@ -7,16 +7,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/cleaner/cleaner_slots.h"
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::server {
 namespace {

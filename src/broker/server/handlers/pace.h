@@ -5,8 +5,8 @@
 
 #include <cstddef>
 
-#include "io/reactor.h"
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
+#include "common/io/reactor.h"
 
 namespace highwater::server {
 

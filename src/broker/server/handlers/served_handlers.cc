@@ -1,9 +1,9 @@
-#include "server/handlers/served_handlers.h"
+#include "broker/server/handlers/served_handlers.h"
 
 #include <vector>
 
-#include "protocol/api/api_table.h"
-#include "server/handlers/handlers.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::server {
 namespace {

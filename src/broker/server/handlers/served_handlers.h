@@ -3,8 +3,8 @@
 
 #include <span>
 
-#include "machines/configs/broker_settings.h"
-#include "server/network/dispatch.h"
+#include "broker/server/network/dispatch.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::server {
 

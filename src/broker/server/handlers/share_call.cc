@@ -1,10 +1,10 @@
-#include "server/handlers/share_call.h"
+#include "broker/server/handlers/share_call.h"
 
 #include <utility>
 
-#include "engine/share/share_leader.h"
-#include "engine/share/share_node.h"
-#include "engine/share/share_partitions.h"
+#include "broker/engine/share/share_leader.h"
+#include "broker/engine/share/share_node.h"
+#include "broker/engine/share/share_partitions.h"
 
 namespace highwater::server {
 

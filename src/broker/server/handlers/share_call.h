@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/share/requests.h"
-#include "foundation/wire/values.h"
-#include "io/task.h"
-#include "protocol/messages/fwd.h"
-#include "server/network/request_context.h"
+#include "broker/engine/share/requests.h"
+#include "broker/server/network/request_context.h"
+#include "common/foundation/wire/values.h"
+#include "common/io/task.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::server {
 

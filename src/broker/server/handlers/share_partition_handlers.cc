@@ -1,11 +1,11 @@
-#include "server/handlers/share_partition_handlers.h"
+#include "broker/server/handlers/share_partition_handlers.h"
 
-#include "protocol/messages/share_acknowledge_request.h"
-#include "protocol/messages/share_acknowledge_response.h"
-#include "protocol/messages/share_fetch_request.h"
-#include "protocol/messages/share_fetch_response.h"
-#include "server/handlers/share_call.h"
-#include "server/network/pipeline.h"
+#include "broker/server/handlers/share_call.h"
+#include "broker/server/network/pipeline.h"
+#include "common/protocol/messages/share_acknowledge_request.h"
+#include "common/protocol/messages/share_acknowledge_response.h"
+#include "common/protocol/messages/share_fetch_request.h"
+#include "common/protocol/messages/share_fetch_response.h"
 
 namespace highwater::server {
 namespace {

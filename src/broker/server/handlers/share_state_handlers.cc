@@ -1,16 +1,16 @@
 // InitializeShareGroupState (83), ReadShareGroupState (84), WriteShareGroupState (85), DeleteShareGroupState (86) and
 // ReadShareGroupStateSummary (87). 85 and 87: v1 the count of completed deliveries (KIP-1226)
-#include "server/handlers/share_state_handlers.h"
+#include "broker/server/handlers/share_state_handlers.h"
 
 #include <algorithm>
 #include <map>
 #include <type_traits>
 #include <utility>
 
-#include "engine/coordination/share_coordinator.h"
-#include "engine/coordination/share_state_router.h"
-#include "machines/share_state/messages.h"
-#include "server/network/pipeline.h"
+#include "broker/engine/coordination/share_coordinator.h"
+#include "broker/engine/coordination/share_state_router.h"
+#include "broker/machines/share_state/messages.h"
+#include "broker/server/network/pipeline.h"
 
 namespace highwater::server {
 namespace {

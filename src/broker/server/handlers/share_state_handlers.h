@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "server/network/dispatch.h"
+#include "broker/server/network/dispatch.h"
 
 namespace highwater::server {
 

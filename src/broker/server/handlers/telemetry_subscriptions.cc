@@ -1,4 +1,4 @@
-#include "server/handlers/telemetry_subscriptions.h"
+#include "broker/server/handlers/telemetry_subscriptions.h"
 
 #include <absl/container/flat_hash_set.h>
 #include <fmt/format.h>
@@ -8,12 +8,12 @@
 #include <memory>
 #include <utility>
 
-#include "foundation/crypto/crc32c.h"
-#include "io/on_worker.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
-#include "server/handlers/client_match.h"
+#include "broker/server/handlers/client_match.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/io/on_worker.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::server {
 namespace {

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/uuid.h"
-#include "io/task.h"
-#include "server/network/request_context.h"
-#include "server/network/telemetry_clients.h"
+#include "broker/server/network/request_context.h"
+#include "broker/server/network/telemetry_clients.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/task.h"
 
 namespace highwater::server {
 

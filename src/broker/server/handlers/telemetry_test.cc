@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "foundation/compress/compressor.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/get_telemetry_subscriptions_request.h"
-#include "protocol/messages/get_telemetry_subscriptions_response.h"
-#include "protocol/messages/push_telemetry_request.h"
-#include "protocol/messages/push_telemetry_response.h"
-#include "server/handlers/client_match.h"
-#include "server/handlers/test_asking.h"
+#include "broker/server/handlers/client_match.h"
+#include "broker/server/handlers/test_asking.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/get_telemetry_subscriptions_request.h"
+#include "common/protocol/messages/get_telemetry_subscriptions_response.h"
+#include "common/protocol/messages/push_telemetry_request.h"
+#include "common/protocol/messages/push_telemetry_response.h"
 
 namespace highwater::server {
 namespace {

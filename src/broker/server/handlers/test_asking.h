@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "server/handlers/handlers.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/handlers/handlers.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::server::asking {
 

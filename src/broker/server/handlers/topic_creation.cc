@@ -1,17 +1,17 @@
-#include "server/handlers/topic_creation.h"
+#include "broker/server/handlers/topic_creation.h"
 
 #include <utility>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "io/reactor.h"
-#include "machines/controller/limits.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
-#include "server/handlers/controller_call.h"
-#include "server/handlers/wanted_topic.h"
-#include "server/network/peer_text.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/machines/controller/limits.h"
+#include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/wanted_topic.h"
+#include "broker/server/network/peer_text.h"
+#include "common/io/reactor.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::server {
 

@@ -13,13 +13,13 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "machines/configs/broker_settings.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/create_topics_request.h"
-#include "server/network/request_context.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/server/network/request_context.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/create_topics_request.h"
 
 namespace highwater::server {
 

@@ -1,6 +1,6 @@
-#include "server/handlers/topic_mutation.h"
+#include "broker/server/handlers/topic_mutation.h"
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::server {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/handlers/controller_call.h"
+#include "broker/server/handlers/controller_call.h"
 
 namespace highwater::server {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
 
 namespace highwater::server {
 

@@ -4,10 +4,10 @@
 
 #include <span>
 
-#include "machines/txn/transaction.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
-#include "server/network/dispatch.h"
+#include "broker/machines/txn/transaction.h"
+#include "broker/server/network/dispatch.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::server {
 

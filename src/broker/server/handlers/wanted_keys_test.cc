@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "server/handlers/config_values.h"
-#include "server/handlers/controller_call.h"
+#include "broker/server/handlers/config_values.h"
+#include "broker/server/handlers/controller_call.h"
 
 namespace highwater::server {
 

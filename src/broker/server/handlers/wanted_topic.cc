@@ -1,8 +1,8 @@
-#include "server/handlers/wanted_topic.h"
+#include "broker/server/handlers/wanted_topic.h"
 
 #include <string>
 
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::server {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <string_view>
 
-#include "machines/configs/broker_settings.h"
-#include "protocol/messages/create_topics_request.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/protocol/messages/create_topics_request.h"
 
 namespace highwater::server {
 

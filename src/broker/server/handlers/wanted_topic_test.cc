@@ -1,4 +1,4 @@
-#include "server/handlers/wanted_topic.h"
+#include "broker/server/handlers/wanted_topic.h"
 
 #include <doctest/doctest.h>
 

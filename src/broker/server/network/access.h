@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "machines/access/acl_decision.h"
-#include "protocol/api/access.h"
-#include "protocol/api/acl.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/protocol/api/access.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::auth {
 class AccountWatch;

@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/file_part.h"
-#include "foundation/wire/writer.h"
-#include "io/task.h"
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/task.h"
 
 namespace highwater::server {
 

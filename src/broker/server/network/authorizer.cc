@@ -1,14 +1,14 @@
-#include "server/network/authorizer.h"
+#include "broker/server/network/authorizer.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "auth/server/group_sources.h"
-#include "io/reactor.h"
-#include "machines/access/audit_line.h"
-#include "protocol/api/api_table.h"
-#include "server/network/client_host.h"
-#include "server/network/request_context.h"
+#include "broker/auth/group_sources.h"
+#include "broker/server/network/client_host.h"
+#include "broker/server/network/request_context.h"
+#include "common/io/reactor.h"
+#include "common/machines/access/audit_line.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::server {
 namespace {

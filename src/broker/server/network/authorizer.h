@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/log_levels.h"
-#include "foundation/base/time.h"
-#include "machines/access/decision_cache.h"
-#include "machines/metadata/image.h"
-#include "server/network/access.h"
+#include "broker/server/network/access.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/log_levels.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/access/decision_cache.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::auth {
 class GroupSources;

@@ -1,4 +1,4 @@
-#include "server/network/batch_buffer.h"
+#include "broker/server/network/batch_buffer.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,14 +7,14 @@
 #include <optional>
 #include <utility>
 
-#include "engine/log/storage/large_block.h"
-#include "foundation/base/check.h"
-#include "foundation/wire/form.h"
-#include "foundation/wire/reader.h"
-#include "io/file.h"
-#include "protocol/api/api_table.h"
-#include "protocol/api/versions.h"
-#include "server/network/request_header.h"
+#include "broker/engine/log/storage/large_block.h"
+#include "broker/server/network/request_header.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/wire/form.h"
+#include "common/foundation/wire/reader.h"
+#include "common/io/file.h"
+#include "common/protocol/api/api_table.h"
+#include "common/protocol/api/versions.h"
 
 namespace highwater::server {
 namespace {

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/slice.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "server/network/batch_buffer.h"
+#include "broker/server/network/batch_buffer.h"
 
 #include <doctest/doctest.h>
 
@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/wire/writer.h"
-#include "io/file.h"
-#include "protocol/messages/produce_request.h"
-#include "server/network/batch_run.h"
-#include "server/network/frame_buffer.h"
-#include "server/network/limits.h"
+#include "broker/server/network/batch_run.h"
+#include "broker/server/network/frame_buffer.h"
+#include "broker/server/network/limits.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/file.h"
+#include "common/protocol/messages/produce_request.h"
 
 namespace highwater::server {
 namespace {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "engine/replication/partition/outcomes.h"
-#include "server/network/batch_buffer.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/server/network/batch_buffer.h"
 
 namespace highwater::server {
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "server/network/client_host.h"
+#include "broker/server/network/client_host.h"
 
 #include <doctest/doctest.h>
 

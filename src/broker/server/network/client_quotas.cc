@@ -1,4 +1,4 @@
-#include "server/network/client_quotas.h"
+#include "broker/server/network/client_quotas.h"
 
 #include <fmt/format.h>
 

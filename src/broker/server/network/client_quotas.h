@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "machines/quota/client_quota.h"
+#include "broker/machines/quota/client_quota.h"
 
 namespace highwater::server {
 

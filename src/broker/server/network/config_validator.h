@@ -1,9 +1,9 @@
 // Checks the parts of a dynamic broker configuration that depend on this machine, such as key stores. Thread-safe.
 #pragma once
 
-#include "foundation/base/properties.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::configs {
 struct BrokerLayers;

@@ -1,14 +1,14 @@
-#include "server/network/connection.h"
+#include "broker/server/network/connection.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "server/network/foreign_beginning.h"
-#include "server/network/limits.h"
-#include "server/network/login.h"
-#include "server/network/peer_text.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/foreign_beginning.h"
+#include "broker/server/network/limits.h"
+#include "broker/server/network/login.h"
+#include "broker/server/network/peer_text.h"
 
 namespace highwater::server {
 namespace {

@@ -14,15 +14,15 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/wire/writer.h"
-#include "io/reactor.h"
-#include "machines/sasl/session.h"
-#include "server/network/answer.h"
-#include "server/network/connection_parts.h"
-#include "server/network/dispatch.h"
-#include "server/network/refusal_log.h"
-#include "server/network/request_memory.h"
-#include "server/network/server_metrics.h"
+#include "broker/server/network/answer.h"
+#include "broker/server/network/connection_parts.h"
+#include "broker/server/network/dispatch.h"
+#include "broker/server/network/refusal_log.h"
+#include "broker/server/network/request_memory.h"
+#include "broker/server/network/server_metrics.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/reactor.h"
+#include "common/machines/sasl/session.h"
 
 namespace highwater::server {
 

@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/routing/cores.h"
-#include "server/network/belongings.h"
-#include "server/network/connection_parts.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/server/network/belongings.h"
+#include "broker/server/network/connection_parts.h"
 
 namespace highwater::server {
 

@@ -6,14 +6,14 @@
 #include <array>
 #include <string>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "foundation/base/check.h"
-#include "foundation/base/random.h"
-#include "io/sim/fabric.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "server/network/server.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/server.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/random.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

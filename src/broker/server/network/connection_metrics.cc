@@ -1,7 +1,7 @@
 // Request timing. These functions are called only if the node has metrics.
 #include <algorithm>
 
-#include "server/network/connection.h"
+#include "broker/server/network/connection.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "server/network/connection_owner.h"
+#include "broker/server/network/connection_owner.h"
 
 #include <utility>
 

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/routing/cores.h"
-#include "io/task.h"
-#include "machines/quota/connection_quotas.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/quota/connection_quotas.h"
+#include "common/io/task.h"
 
 namespace highwater::server {
 

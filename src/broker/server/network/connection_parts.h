@@ -4,10 +4,10 @@
 
 #include <memory>
 
-#include "foundation/base/time.h"
-#include "io/socket.h"
-#include "server/network/frame_buffer.h"
-#include "server/network/request_context.h"
+#include "broker/server/network/frame_buffer.h"
+#include "broker/server/network/request_context.h"
+#include "common/foundation/base/time.h"
+#include "common/io/socket.h"
 
 namespace highwater::server {
 

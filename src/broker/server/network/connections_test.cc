@@ -1,5 +1,5 @@
 // Limits of connections, and deadlines of those that are slow.
-#include "server/network/test_stage.h"
+#include "broker/server/network/test_stage.h"
 
 namespace highwater::server {
 namespace {

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/routing/cores.h"
+#include "broker/engine/routing/cores.h"
 
 namespace highwater::server {
 

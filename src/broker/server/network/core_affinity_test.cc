@@ -1,4 +1,4 @@
-#include "server/network/core_affinity.h"
+#include "broker/server/network/core_affinity.h"
 
 #include <doctest/doctest.h>
 

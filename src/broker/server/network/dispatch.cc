@@ -1,8 +1,8 @@
-#include "server/network/dispatch.h"
+#include "broker/server/network/dispatch.h"
 
-#include "foundation/base/check.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/api_versions_response.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::server {
 

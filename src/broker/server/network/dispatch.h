@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "protocol/api/api_table.h"
-#include "server/network/answer.h"
+#include "broker/server/network/answer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::server {
 

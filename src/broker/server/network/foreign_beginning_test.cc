@@ -1,4 +1,4 @@
-#include "server/network/foreign_beginning.h"
+#include "broker/server/network/foreign_beginning.h"
 
 #include <doctest/doctest.h>
 

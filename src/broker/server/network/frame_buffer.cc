@@ -1,12 +1,12 @@
-#include "server/network/frame_buffer.h"
+#include "broker/server/network/frame_buffer.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "server/network/limits.h"
+#include "broker/server/network/limits.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::server {
 namespace {

@@ -9,8 +9,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/slice.h"
-#include "server/network/batch_buffer.h"
+#include "broker/server/network/batch_buffer.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "server/network/frame_buffer.h"
+#include "broker/server/network/frame_buffer.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/network/limits.h"
+#include "broker/server/network/limits.h"
 
 using namespace highwater;
 using server::FrameBuffer;

@@ -1,15 +1,15 @@
-#include "server/network/login.h"
+#include "broker/server/network/login.h"
 
 #include <fmt/core.h>
 
-#include "protocol/api/error_code.h"
-#include "protocol/api/sasl_versions.h"
-#include "protocol/messages/sasl_authenticate_request.h"
-#include "protocol/messages/sasl_authenticate_response.h"
-#include "protocol/messages/sasl_handshake_request.h"
-#include "protocol/messages/sasl_handshake_response.h"
-#include "server/network/dispatch.h"
-#include "server/network/peer_text.h"
+#include "broker/server/network/dispatch.h"
+#include "broker/server/network/peer_text.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/sasl_versions.h"
+#include "common/protocol/messages/sasl_authenticate_request.h"
+#include "common/protocol/messages/sasl_authenticate_response.h"
+#include "common/protocol/messages/sasl_handshake_request.h"
+#include "common/protocol/messages/sasl_handshake_response.h"
 
 namespace highwater::server {
 namespace {

@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
-#include "auth/server/group_sources.h"
-#include "auth/server/sasl_listener.h"
-#include "machines/sasl/session.h"
-#include "server/network/answer.h"
-#include "server/network/refusal_log.h"
+#include "broker/auth/group_sources.h"
+#include "broker/auth/sasl_listener.h"
+#include "broker/server/network/answer.h"
+#include "broker/server/network/refusal_log.h"
+#include "common/machines/sasl/session.h"
 
 namespace highwater::server {
 

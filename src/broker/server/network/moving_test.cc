@@ -1,6 +1,6 @@
 // Connections that move between two cores of one node.
-#include "server/network/connection_exchange.h"
-#include "server/network/test_stage.h"
+#include "broker/server/network/connection_exchange.h"
+#include "broker/server/network/test_stage.h"
 
 namespace highwater::server {
 namespace {

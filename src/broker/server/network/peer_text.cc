@@ -1,6 +1,6 @@
-#include "server/network/peer_text.h"
+#include "broker/server/network/peer_text.h"
 
-#include "server/network/limits.h"
+#include "broker/server/network/limits.h"
 
 namespace highwater::server {
 

@@ -1,6 +1,6 @@
-#include "server/network/pipeline.h"
+#include "broker/server/network/pipeline.h"
 
-#include "server/network/authorizer.h"
+#include "broker/server/network/authorizer.h"
 
 namespace highwater::server::pipeline {
 namespace {

@@ -8,11 +8,11 @@
 #include <optional>
 #include <utility>
 
-#include "io/on_worker.h"
-#include "io/reactor.h"
-#include "machines/controller/refusals.h"
-#include "server/network/dispatch.h"
-#include "server/network/server_metrics.h"
+#include "broker/machines/controller/refusals.h"
+#include "broker/server/network/dispatch.h"
+#include "broker/server/network/server_metrics.h"
+#include "common/io/on_worker.h"
+#include "common/io/reactor.h"
 
 namespace highwater::server {
 namespace pipeline {

@@ -1,8 +1,8 @@
-#include "server/network/refusal_log.h"
+#include "broker/server/network/refusal_log.h"
 
 #include <algorithm>
 
-#include "server/network/limits.h"
+#include "broker/server/network/limits.h"
 
 namespace highwater::server {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::server {
 

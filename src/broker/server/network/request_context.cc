@@ -1,9 +1,9 @@
-#include "server/network/request_context.h"
+#include "broker/server/network/request_context.h"
 
 #include <algorithm>
 
-#include "io/reactor.h"
-#include "server/network/authorizer.h"
+#include "broker/server/network/authorizer.h"
+#include "common/io/reactor.h"
 
 namespace highwater::server {
 

@@ -8,17 +8,17 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "machines/metadata/image.h"
-#include "server/network/access.h"
-#include "server/network/batch_buffer.h"
-#include "server/network/batch_run.h"
-#include "server/network/client_quotas.h"
-#include "server/network/core_affinity.h"
-#include "server/network/doors.h"
-#include "server/network/request_header.h"
-#include "server/network/telemetry_clients.h"
+#include "broker/server/network/access.h"
+#include "broker/server/network/batch_buffer.h"
+#include "broker/server/network/batch_run.h"
+#include "broker/server/network/client_quotas.h"
+#include "broker/server/network/core_affinity.h"
+#include "broker/server/network/doors.h"
+#include "broker/server/network/request_header.h"
+#include "broker/server/network/telemetry_clients.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::auth {
 struct SaslListener;

@@ -1,6 +1,6 @@
-#include "server/network/request_header.h"
+#include "broker/server/network/request_header.h"
 
-#include "foundation/wire/reader.h"
+#include "common/foundation/wire/reader.h"
 
 namespace highwater::server {
 

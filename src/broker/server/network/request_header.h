@@ -7,8 +7,8 @@
 #include <optional>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "protocol/api/api_table.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::server {
 

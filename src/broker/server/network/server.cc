@@ -1,12 +1,12 @@
-#include "server/network/server.h"
+#include "broker/server/network/server.h"
 
 #include <algorithm>
 #include <functional>
 #include <utility>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "io/address_text.h"
-#include "server/network/limits.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/limits.h"
+#include "common/io/address_text.h"
 
 namespace highwater::server {
 namespace {

@@ -9,14 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/socket.h"
-#include "io/task.h"
-#include "io/tls/handshake_queue.h"
-#include "server/network/connection.h"
-#include "server/network/connection_exchange.h"
-#include "server/network/connection_owner.h"
+#include "broker/server/network/connection.h"
+#include "broker/server/network/connection_exchange.h"
+#include "broker/server/network/connection_owner.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
+#include "common/io/tls/handshake_queue.h"
 
 namespace highwater::io::tls {
 class ContextSource;

@@ -1,4 +1,4 @@
-#include "server/network/server_metrics.h"
+#include "broker/server/network/server_metrics.h"
 
 #include <algorithm>
 

@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "foundation/metrics/histogram.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/metrics/histogram.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

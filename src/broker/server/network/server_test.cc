@@ -1,4 +1,4 @@
-#include "server/network/test_stage.h"
+#include "broker/server/network/test_stage.h"
 
 namespace highwater::server {
 

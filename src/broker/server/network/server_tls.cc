@@ -1,13 +1,13 @@
 // The part of Server that takes a connection of a TLS listener through its handshake.
 #include <utility>
 
-#include "auth/server/group_sources.h"
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "foundation/base/utf8.h"
-#include "io/tls/principal_mapper.h"
-#include "io/tls/tls_socket.h"
-#include "machines/sasl/ldap_settings.h"
-#include "server/network/server.h"
+#include "broker/auth/group_sources.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/server.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/principal_mapper.h"
+#include "common/io/tls/tls_socket.h"
+#include "common/machines/sasl/ldap_settings.h"
 
 namespace highwater::server {
 namespace {

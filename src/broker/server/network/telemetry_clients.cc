@@ -1,4 +1,4 @@
-#include "server/network/telemetry_clients.h"
+#include "broker/server/network/telemetry_clients.h"
 
 #include <algorithm>
 

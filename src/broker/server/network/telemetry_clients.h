@@ -10,9 +10,9 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
 

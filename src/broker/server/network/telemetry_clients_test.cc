@@ -1,5 +1,5 @@
 // Who may ask for a subscription of metrics, and who may push, when.
-#include "server/network/telemetry_clients.h"
+#include "broker/server/network/telemetry_clients.h"
 
 #include <doctest/doctest.h>
 

@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "io/sim/fabric.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "server/network/server.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/server.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::server {
 

@@ -1,4 +1,4 @@
-#include "tools/acls/acls.h"
+#include "cli/kafka/acls/acls.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -6,12 +6,12 @@
 #include <array>
 #include <iostream>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/acls/wanted_acls.h"
 #include "client/rights/questions.h"
-#include "tools/acls/wanted_acls.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,10 +1,10 @@
-#include "tools/acls/bindings.h"
+#include "cli/kafka/acls/bindings.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "tools/frame/shown.h"
+#include "cli/framework/shown.h"
 
 namespace highwater::tools {
 

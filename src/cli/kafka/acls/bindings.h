@@ -4,9 +4,9 @@
 #include <set>
 #include <string>
 
+#include "cli/formats/acl_names.h"
+#include "cli/framework/session.h"
 #include "client/admin/acls.h"
-#include "tools/frame/session.h"
-#include "tools/stored/acl_names.h"
 
 namespace highwater::tools {
 

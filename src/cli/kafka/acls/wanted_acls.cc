@@ -1,4 +1,4 @@
-#include "tools/acls/wanted_acls.h"
+#include "cli/kafka/acls/wanted_acls.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,7 +7,7 @@
 #include <array>
 #include <span>
 
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,8 +4,8 @@
 #include <set>
 #include <string_view>
 
-#include "tools/acls/bindings.h"
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
+#include "cli/kafka/acls/bindings.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/acls/wanted_acls.h"
+#include "cli/kafka/acls/wanted_acls.h"
 
 #include <doctest/doctest.h>
 

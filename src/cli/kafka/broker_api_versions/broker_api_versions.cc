@@ -1,4 +1,4 @@
-#include "tools/broker_api_versions/broker_api_versions.h"
+#include "cli/kafka/broker_api_versions/broker_api_versions.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/api/api_table.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/words.h"
-#include "tools/questions/catalog.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/words.h"
+#include "cli/queries/catalog.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::tools {
 namespace {

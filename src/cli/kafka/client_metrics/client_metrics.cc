@@ -1,16 +1,16 @@
-#include "tools/client_metrics/client_metrics.h"
+#include "cli/kafka/client_metrics/client_metrics.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/resource_configs.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/queries/resource_configs.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

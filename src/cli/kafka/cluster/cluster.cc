@@ -1,15 +1,15 @@
-#include "tools/cluster/cluster.h"
+#include "cli/kafka/cluster/cluster.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
 #include "client/admin/nodes.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
 
 namespace highwater::tools {
 namespace {

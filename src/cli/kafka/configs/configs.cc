@@ -1,20 +1,20 @@
-#include "tools/configs/configs.h"
+#include "cli/kafka/configs/configs.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "tools/configs/credentials.h"
-#include "tools/configs/entities.h"
-#include "tools/configs/quotas.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/catalog.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/configs/credentials.h"
+#include "cli/kafka/configs/entities.h"
+#include "cli/kafka/configs/quotas.h"
+#include "cli/queries/catalog.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

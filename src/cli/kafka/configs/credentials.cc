@@ -1,14 +1,14 @@
-#include "tools/configs/credentials.h"
+#include "cli/kafka/configs/credentials.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
 #include "client/admin/users.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/scram.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/scram.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/questions/resource_configs.h"
+#include "cli/queries/resource_configs.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/configs/entities.h"
+#include "cli/kafka/configs/entities.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,9 +7,9 @@
 #include <array>
 #include <set>
 
-#include "foundation/base/whole_number.h"
-#include "io/linux/addresses.h"
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/addresses.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/frame/options.h"
-#include "tools/questions/resource_configs.h"
+#include "cli/framework/options.h"
+#include "cli/queries/resource_configs.h"
 
 namespace highwater::tools {
 

@@ -1,16 +1,16 @@
-#include "tools/configs/quotas.h"
+#include "cli/kafka/configs/quotas.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
 #include "client/admin/users.h"
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::tools {
 namespace {

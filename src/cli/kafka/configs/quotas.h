@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/configs/entities.h"
-#include "tools/questions/resource_configs.h"
+#include "cli/kafka/configs/entities.h"
+#include "cli/queries/resource_configs.h"
 
 namespace highwater::tools {
 

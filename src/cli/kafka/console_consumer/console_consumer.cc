@@ -1,17 +1,17 @@
-#include "tools/console_consumer/console_consumer.h"
+#include "cli/kafka/console_consumer/console_consumer.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "tools/console_consumer/consumer_options.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/words.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/tool_consumer.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/console_consumer/consumer_options.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/tool_consumer.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

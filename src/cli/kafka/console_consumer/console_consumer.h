@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "tools/console_consumer/schema_decoder.h"
+#include "cli/kafka/console_consumer/schema_decoder.h"
 
 namespace highwater::tools {
 

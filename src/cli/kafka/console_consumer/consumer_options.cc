@@ -1,13 +1,13 @@
-#include "tools/console_consumer/consumer_options.h"
+#include "cli/kafka/console_consumer/consumer_options.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <set>
 
-#include "tools/frame/console.h"
-#include "tools/frame/session.h"
-#include "tools/traffic/producer_settings.h"
+#include "cli/framework/console.h"
+#include "cli/framework/session.h"
+#include "cli/record_io/producer_settings.h"
 
 namespace highwater::tools {
 namespace {

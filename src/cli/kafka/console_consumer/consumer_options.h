@@ -2,8 +2,8 @@
 // deprecated name of --command-config, which differs between them.
 #pragma once
 
-#include "tools/console_consumer/formatter.h"
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
+#include "cli/kafka/console_consumer/formatter.h"
 
 namespace highwater::tools {
 

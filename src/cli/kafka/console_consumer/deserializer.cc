@@ -1,14 +1,14 @@
-#include "tools/console_consumer/deserializer.h"
+#include "cli/kafka/console_consumer/deserializer.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <bit>
 
-#include "foundation/base/whole_number.h"
-#include "machines/configs/values.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::tools {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/properties.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

@@ -1,12 +1,12 @@
-#include "tools/console_consumer/formatter.h"
+#include "cli/kafka/console_consumer/formatter.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/try.h"
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
+#include "cli/formats/record_json.h"
+#include "cli/framework/refusal.h"
+#include "cli/kafka/console_consumer/deserializer.h"
+#include "cli/kafka/console_consumer/schema_decoder.h"
 #include "client/consumer/fetched_records.h"
-#include "foundation/base/properties.h"
-#include "tools/console_consumer/deserializer.h"
-#include "tools/console_consumer/schema_decoder.h"
-#include "tools/frame/refusal.h"
-#include "tools/stored/record_json.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/console_producer/console_producer.h"
+#include "cli/kafka/console_producer/console_producer.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -6,16 +6,16 @@
 #include <array>
 #include <optional>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "tools/console_producer/line_reader.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
-#include "tools/frame/words.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/outbox.h"
-#include "tools/traffic/standard_input.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/console_producer/line_reader.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/outbox.h"
+#include "cli/record_io/standard_input.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "cli/framework/refusal.h"
+#include "cli/kafka/console_producer/line_reader.h"
 #include "client/producer/partition_queue.h"
-#include "foundation/base/properties.h"
-#include "tools/console_producer/line_reader.h"
-#include "tools/frame/refusal.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

@@ -1,11 +1,11 @@
-#include "tools/console_producer/line_reader.h"
+#include "cli/kafka/console_producer/line_reader.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

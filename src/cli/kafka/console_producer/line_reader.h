@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
+#include "cli/framework/refusal.h"
 #include "client/producer/partition_queue.h"
-#include "foundation/base/properties.h"
-#include "tools/frame/refusal.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

@@ -1,8 +1,8 @@
-#include "tools/console_producer/line_reader.h"
+#include "cli/kafka/console_producer/line_reader.h"
 
 #include <doctest/doctest.h>
 
-#include "tools/traffic/standard_input.h"
+#include "cli/record_io/standard_input.h"
 
 namespace highwater::tools {
 namespace {

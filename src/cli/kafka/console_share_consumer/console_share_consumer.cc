@@ -1,17 +1,17 @@
-#include "tools/console_share_consumer/console_share_consumer.h"
+#include "cli/kafka/console_share_consumer/console_share_consumer.h"
 
 #include <fmt/format.h>
 
 #include <array>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/settings.h"
+#include "cli/kafka/console_consumer/consumer_options.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/tool_consumer.h"
 #include "client/share/share_consumer.h"
-#include "tools/console_consumer/consumer_options.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/settings.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/consumer_groups/consumer_groups.h"
+#include "cli/kafka/consumer_groups/consumer_groups.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,15 +7,15 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/consumer_groups/describe_groups.h"
-#include "tools/consumer_groups/group_commands.h"
-#include "tools/consumer_groups/group_options.h"
-#include "tools/consumer_groups/reset_offsets.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/describe_groups.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
+#include "cli/kafka/consumer_groups/group_options.h"
+#include "cli/kafka/consumer_groups/reset_offsets.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

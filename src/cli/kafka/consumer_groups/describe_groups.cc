@@ -1,14 +1,14 @@
-#include "tools/consumer_groups/describe_groups.h"
+#include "cli/kafka/consumer_groups/describe_groups.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/offsets.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/frame/options.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/options.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 

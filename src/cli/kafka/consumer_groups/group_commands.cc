@@ -1,4 +1,4 @@
-#include "tools/consumer_groups/group_commands.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "machines/configs/java_order.h"
-#include "tools/consumer_groups/reset_offsets.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/reset_offsets.h"
+#include "common/machines/configs/java_order.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/frame/options.h"
-#include "tools/frame/table.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/options.h"
+#include "cli/framework/table.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 

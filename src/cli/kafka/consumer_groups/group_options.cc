@@ -1,10 +1,10 @@
-#include "tools/consumer_groups/group_options.h"
+#include "cli/kafka/consumer_groups/group_options.h"
 
 #include <fmt/format.h>
 
 #include <array>
 
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
 
 namespace highwater::tools {
 namespace {

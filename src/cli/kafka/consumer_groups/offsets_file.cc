@@ -1,14 +1,14 @@
-#include "tools/consumer_groups/offsets_file.h"
+#include "cli/kafka/consumer_groups/offsets_file.h"
 
 #include <fmt/format.h>
 
 #include <optional>
 #include <span>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "tools/frame/csv.h"
-#include "tools/frame/words.h"
+#include "cli/framework/csv.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 

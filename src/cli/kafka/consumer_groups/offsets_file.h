@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/questions/catalog.h"
+#include "cli/queries/catalog.h"
 
 namespace highwater::tools {
 

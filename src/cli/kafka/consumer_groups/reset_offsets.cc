@@ -1,11 +1,11 @@
-#include "tools/consumer_groups/reset_offsets.h"
+#include "cli/kafka/consumer_groups/reset_offsets.h"
 
 #include <fmt/format.h>
 
-#include "foundation/base/whole_number.h"
-#include "tools/consumer_groups/reset_plan.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/reset_plan.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

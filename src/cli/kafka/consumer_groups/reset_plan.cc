@@ -1,4 +1,4 @@
-#include "tools/consumer_groups/reset_plan.h"
+#include "cli/kafka/consumer_groups/reset_plan.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <chrono>
 
-#include "tools/frame/console.h"
-#include "tools/frame/csv.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/text_file.h"
-#include "tools/frame/times.h"
-#include "tools/questions/groups.h"
-#include "tools/questions/offsets.h"
+#include "cli/framework/console.h"
+#include "cli/framework/csv.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/text_file.h"
+#include "cli/framework/times.h"
+#include "cli/queries/groups.h"
+#include "cli/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

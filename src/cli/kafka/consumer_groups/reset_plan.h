@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/consumer_groups/offsets_file.h"
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
+#include "cli/kafka/consumer_groups/offsets_file.h"
 
 namespace highwater::tools {
 

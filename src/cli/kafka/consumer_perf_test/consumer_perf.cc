@@ -1,4 +1,4 @@
-#include "tools/consumer_perf_test/consumer_perf.h"
+#include "cli/kafka/consumer_perf_test/consumer_perf.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -6,11 +6,11 @@
 #include <array>
 #include <limits>
 
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/producer_settings.h"
-#include "tools/traffic/tool_consumer.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/producer_settings.h"
+#include "cli/record_io/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/delegation_tokens/delegation_tokens.h"
+#include "cli/kafka/delegation_tokens/delegation_tokens.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,12 +6,12 @@
 #include <array>
 #include <ctime>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
 #include "client/admin/delegation_tokens.h"
-#include "foundation/crypto/base64.h"
-#include "machines/configs/values.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::tools {
 namespace {

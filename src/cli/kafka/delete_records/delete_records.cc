@@ -1,15 +1,15 @@
-#include "tools/delete_records/delete_records.h"
+#include "cli/kafka/delete_records/delete_records.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/json_file.h"
-#include "tools/frame/text_file.h"
-#include "tools/questions/catalog.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/json_file.h"
+#include "cli/framework/text_file.h"
+#include "cli/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

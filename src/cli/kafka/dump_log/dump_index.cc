@@ -1,4 +1,4 @@
-#include "tools/dump_log/dump_index.h"
+#include "cli/kafka/dump_log/dump_index.h"
 
 #include <fmt/format.h>
 
@@ -6,10 +6,10 @@
 #include <filesystem>
 #include <optional>
 
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools {
 namespace {

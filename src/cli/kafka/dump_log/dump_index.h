@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/dump_log/dump_log.h"
+#include "cli/kafka/dump_log/dump_log.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -9,14 +9,14 @@
 #include <set>
 #include <system_error>
 
-#include "foundation/base/whole_number.h"
-#include "tools/dump_log/dump_index.h"
-#include "tools/dump_log/dump_segment.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/options.h"
-#include "tools/frame/words.h"
-#include "tools/stored/mapped_file.h"
+#include "cli/formats/mapped_file.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/options.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/dump_log/dump_index.h"
+#include "cli/kafka/dump_log/dump_segment.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

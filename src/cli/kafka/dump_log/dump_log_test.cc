@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "tools/dump_log/dump_index.h"
-#include "tools/dump_log/dump_segment.h"
+#include "cli/kafka/dump_log/dump_index.h"
+#include "cli/kafka/dump_log/dump_segment.h"
 
 namespace highwater::tools {
 namespace {

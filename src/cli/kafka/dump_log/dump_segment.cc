@@ -1,17 +1,17 @@
-#include "tools/dump_log/dump_segment.h"
+#include "cli/kafka/dump_log/dump_segment.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_reader.h"
-#include "tools/frame/console.h"
-#include "tools/stored/record_json.h"
-#include "tools/stored/remote_text.h"
+#include "cli/formats/record_json.h"
+#include "cli/formats/remote_text.h"
+#include "cli/framework/console.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,16 +1,16 @@
-#include "tools/e2e_latency/e2e_latency.h"
+#include "cli/kafka/e2e_latency/e2e_latency.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/questions/offsets.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/outbox.h"
-#include "tools/traffic/tool_consumer.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/queries/offsets.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/outbox.h"
+#include "cli/record_io/tool_consumer.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,18 +1,18 @@
-#include "tools/features/features.h"
+#include "cli/kafka/features/features.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
+#include "cli/framework/words.h"
 #include "client/admin/nodes.h"
-#include "foundation/base/whole_number.h"
-#include "machines/metadata/features.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
-#include "tools/frame/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,16 +1,16 @@
-#include "tools/get_offsets/get_offsets.h"
+#include "cli/kafka/get_offsets/get_offsets.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/words.h"
-#include "tools/get_offsets/partition_patterns.h"
-#include "tools/questions/offsets.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/get_offsets/partition_patterns.h"
+#include "cli/queries/offsets.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

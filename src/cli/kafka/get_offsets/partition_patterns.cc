@@ -1,12 +1,12 @@
-#include "tools/get_offsets/partition_patterns.h"
+#include "cli/kafka/get_offsets/partition_patterns.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "protocol/api/internal_topics.h"
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::tools {
 

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/frame/options.h"
-#include "tools/questions/catalog.h"
-#include "tools/questions/topic_filter.h"
+#include "cli/framework/options.h"
+#include "cli/queries/catalog.h"
+#include "cli/queries/topic_filter.h"
 
 namespace highwater::tools {
 

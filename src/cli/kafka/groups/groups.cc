@@ -1,15 +1,15 @@
-#include "tools/groups/groups.h"
+#include "cli/kafka/groups/groups.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/leader_election/leader_election.h"
+#include "cli/kafka/leader_election/leader_election.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/json_file.h"
+#include "cli/framework/text_file.h"
+#include "cli/framework/words.h"
+#include "cli/queries/catalog.h"
 #include "client/admin/replicas.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/json_file.h"
-#include "tools/frame/text_file.h"
-#include "tools/frame/words.h"
-#include "tools/questions/catalog.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/log_dirs/log_dirs.h"
+#include "cli/kafka/log_dirs/log_dirs.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,12 +6,12 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/words.h"
+#include "cli/queries/catalog.h"
 #include "client/admin/log_dirs.h"
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/words.h"
-#include "tools/questions/catalog.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/metadata_quorum/metadata_quorum.h"
+#include "cli/kafka/metadata_quorum/metadata_quorum.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,14 +6,14 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/properties_file.h"
+#include "cli/framework/session.h"
+#include "cli/framework/table.h"
+#include "cli/kafka/metadata_quorum/new_controller.h"
 #include "client/admin/nodes.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/properties_file.h"
-#include "tools/frame/session.h"
-#include "tools/frame/table.h"
-#include "tools/metadata_quorum/new_controller.h"
 
 namespace highwater::tools {
 namespace {

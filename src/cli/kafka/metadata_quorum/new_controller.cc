@@ -1,13 +1,13 @@
-#include "tools/metadata_quorum/new_controller.h"
+#include "cli/kafka/metadata_quorum/new_controller.h"
 
 #include <fmt/format.h>
 
 #include <map>
 #include <optional>
 
-#include "foundation/base/whole_number.h"
-#include "tools/frame/text_file.h"
-#include "tools/frame/words.h"
+#include "cli/framework/text_file.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/properties.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::tools {
 

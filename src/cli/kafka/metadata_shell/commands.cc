@@ -1,4 +1,4 @@
-#include "tools/metadata_shell/commands.h"
+#include "cli/kafka/metadata_shell/commands.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/metadata_shell/paths.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/kafka/metadata_shell/paths.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/metadata_shell/image_texts.h"
+#include "cli/kafka/metadata_shell/image_texts.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -7,8 +7,8 @@
 #include <array>
 #include <chrono>
 
-#include "machines/metadata/features.h"
-#include "tools/stored/acl_names.h"
+#include "cli/formats/acl_names.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/metadata_shell/image_tree.h"
+#include "cli/kafka/metadata_shell/image_tree.h"
 
 #include <fmt/format.h>
 
@@ -7,11 +7,11 @@
 #include <functional>
 #include <map>
 
-#include "foundation/base/whole_number.h"
-#include "machines/configs/values.h"
-#include "machines/metadata/features.h"
-#include "tools/frame/kafka_version.h"
-#include "tools/metadata_shell/image_texts.h"
+#include "cli/framework/kafka_version.h"
+#include "cli/kafka/metadata_shell/image_texts.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::tools {
 namespace {

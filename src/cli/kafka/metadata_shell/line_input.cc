@@ -1,4 +1,4 @@
-#include "tools/metadata_shell/line_input.h"
+#include "cli/kafka/metadata_shell/line_input.h"
 
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -7,7 +7,7 @@
 #include <array>
 #include <cerrno>
 
-#include "tools/frame/console.h"
+#include "cli/framework/console.h"
 
 namespace highwater::tools {
 namespace {

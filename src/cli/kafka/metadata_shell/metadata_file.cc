@@ -1,4 +1,4 @@
-#include "tools/metadata_shell/metadata_file.h"
+#include "cli/kafka/metadata_shell/metadata_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -7,11 +7,11 @@
 #include <filesystem>
 #include <utility>
 
-#include "machines/metadata/loader.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/record_reader.h"
-#include "tools/frame/console.h"
-#include "tools/stored/mapped_file.h"
+#include "cli/formats/mapped_file.h"
+#include "cli/framework/console.h"
+#include "common/machines/metadata/loader.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools {
 namespace {

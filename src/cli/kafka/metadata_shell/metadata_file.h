@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "machines/metadata/image.h"
-#include "tools/frame/refusal.h"
+#include "cli/framework/refusal.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::tools {
 

@@ -1,13 +1,13 @@
-#include "tools/metadata_shell/metadata_shell.h"
+#include "cli/kafka/metadata_shell/metadata_shell.h"
 
 #include <array>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/metadata_shell/commands.h"
-#include "tools/metadata_shell/line_input.h"
-#include "tools/metadata_shell/metadata_file.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/kafka/metadata_shell/commands.h"
+#include "cli/kafka/metadata_shell/line_input.h"
+#include "cli/kafka/metadata_shell/metadata_file.h"
 
 namespace highwater::tools {
 namespace {

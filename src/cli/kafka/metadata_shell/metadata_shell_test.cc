@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "machines/metadata/loader.h"
-#include "tools/metadata_shell/commands.h"
-#include "tools/metadata_shell/paths.h"
+#include "cli/kafka/metadata_shell/commands.h"
+#include "cli/kafka/metadata_shell/paths.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,10 +1,10 @@
-#include "tools/metadata_shell/paths.h"
+#include "cli/kafka/metadata_shell/paths.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <re2/re2.h>
 
-#include "tools/frame/words.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/metadata_shell/image_tree.h"
+#include "cli/kafka/metadata_shell/image_tree.h"
 
 namespace highwater::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/producer_perf_test/latencies.h"
+#include "cli/kafka/producer_perf_test/latencies.h"
 
 #include <fmt/format.h>
 

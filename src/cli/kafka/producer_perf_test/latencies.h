@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::tools {
 

@@ -1,19 +1,19 @@
-#include "tools/producer_perf_test/producer_perf.h"
+#include "cli/kafka/producer_perf_test/producer_perf.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <filesystem>
 
-#include "foundation/base/uuid.h"
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/text_file.h"
-#include "tools/producer_perf_test/latencies.h"
-#include "tools/traffic/interruption.h"
-#include "tools/traffic/outbox.h"
-#include "tools/traffic/pace.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/text_file.h"
+#include "cli/kafka/producer_perf_test/latencies.h"
+#include "cli/record_io/interruption.h"
+#include "cli/record_io/outbox.h"
+#include "cli/record_io/pace.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/reassign_partitions/moves.h"
+#include "cli/kafka/reassign_partitions/moves.h"
 
 #include "client/admin/log_dirs.h"
 

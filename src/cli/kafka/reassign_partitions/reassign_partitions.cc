@@ -1,17 +1,17 @@
-#include "tools/reassign_partitions/reassign_partitions.h"
+#include "cli/kafka/reassign_partitions/reassign_partitions.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/text_file.h"
-#include "tools/frame/words.h"
-#include "tools/reassign_partitions/moves.h"
-#include "tools/reassign_partitions/throttles.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/text_file.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/reassign_partitions/moves.h"
+#include "cli/kafka/reassign_partitions/throttles.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

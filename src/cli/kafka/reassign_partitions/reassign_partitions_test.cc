@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "tools/reassign_partitions/replica_plan.h"
+#include "cli/kafka/reassign_partitions/replica_plan.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/reassign_partitions/replica_plan.h"
+#include "cli/kafka/reassign_partitions/replica_plan.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "tools/frame/json_file.h"
-#include "tools/frame/words.h"
+#include "cli/framework/json_file.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "tools/frame/refusal.h"
-#include "tools/questions/catalog.h"
+#include "cli/framework/refusal.h"
+#include "cli/queries/catalog.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::tools {
 

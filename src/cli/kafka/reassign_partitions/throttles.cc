@@ -1,11 +1,11 @@
-#include "tools/reassign_partitions/throttles.h"
+#include "cli/kafka/reassign_partitions/throttles.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
-#include "tools/questions/resource_configs.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "cli/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "tools/reassign_partitions/moves.h"
+#include "cli/kafka/reassign_partitions/moves.h"
 
 namespace highwater::tools {
 

@@ -1,12 +1,12 @@
-#include "tools/share_groups/describe_share_groups.h"
+#include "cli/kafka/share_groups/describe_share_groups.h"
 
 #include <fmt/format.h>
 
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/kafka/consumer_groups/describe_groups.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
 #include "client/admin/share_groups.h"
-#include "tools/consumer_groups/describe_groups.h"
-#include "tools/consumer_groups/group_commands.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
 
 namespace highwater::tools {
 namespace {

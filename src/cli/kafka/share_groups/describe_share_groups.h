@@ -1,7 +1,7 @@
 // The tables of kafka-share-groups --describe.
 #pragma once
 
-#include "tools/frame/session.h"
+#include "cli/framework/session.h"
 
 namespace highwater::tools {
 

@@ -1,19 +1,19 @@
-#include "tools/share_groups/share_groups.h"
+#include "cli/kafka/share_groups/share_groups.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
+#include "cli/kafka/consumer_groups/group_options.h"
+#include "cli/kafka/consumer_groups/reset_offsets.h"
+#include "cli/kafka/consumer_groups/reset_plan.h"
+#include "cli/kafka/share_groups/describe_share_groups.h"
 #include "client/admin/share_groups.h"
-#include "tools/consumer_groups/group_commands.h"
-#include "tools/consumer_groups/group_options.h"
-#include "tools/consumer_groups/reset_offsets.h"
-#include "tools/consumer_groups/reset_plan.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/words.h"
-#include "tools/share_groups/describe_share_groups.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/streams_application_reset/application_reset.h"
+#include "cli/kafka/streams_application_reset/application_reset.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,14 +6,14 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/consumer_groups/group_options.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/questions/groups.h"
-#include "tools/streams_application_reset/input_offsets.h"
-#include "tools/streams_groups/internal_topics.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/group_options.h"
+#include "cli/kafka/streams_application_reset/input_offsets.h"
+#include "cli/kafka/streams_groups/internal_topics.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

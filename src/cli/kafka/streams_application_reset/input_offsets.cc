@@ -1,13 +1,13 @@
-#include "tools/streams_application_reset/input_offsets.h"
+#include "cli/kafka/streams_application_reset/input_offsets.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "tools/consumer_groups/reset_plan.h"
-#include "tools/frame/console.h"
-#include "tools/frame/times.h"
-#include "tools/questions/groups.h"
+#include "cli/framework/console.h"
+#include "cli/framework/times.h"
+#include "cli/kafka/consumer_groups/reset_plan.h"
+#include "cli/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,12 +1,12 @@
-#include "tools/streams_groups/describe_streams_group.h"
+#include "cli/kafka/streams_groups/describe_streams_group.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "tools/consumer_groups/group_commands.h"
-#include "tools/frame/console.h"
-#include "tools/frame/shown.h"
-#include "tools/questions/offsets.h"
+#include "cli/framework/console.h"
+#include "cli/framework/shown.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
+#include "cli/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/streams_groups/internal_topics.h"
+#include "cli/kafka/streams_groups/internal_topics.h"
 
 #include <algorithm>
 #include <array>

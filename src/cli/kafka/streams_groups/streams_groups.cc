@@ -1,20 +1,20 @@
-#include "tools/streams_groups/streams_groups.h"
+#include "cli/kafka/streams_groups/streams_groups.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "tools/consumer_groups/group_commands.h"
-#include "tools/consumer_groups/reset_offsets.h"
-#include "tools/consumer_groups/reset_plan.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/shown.h"
-#include "tools/frame/words.h"
-#include "tools/streams_groups/describe_streams_group.h"
-#include "tools/streams_groups/internal_topics.h"
-#include "tools/streams_groups/streams_options.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/shown.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/consumer_groups/group_commands.h"
+#include "cli/kafka/consumer_groups/reset_offsets.h"
+#include "cli/kafka/consumer_groups/reset_plan.h"
+#include "cli/kafka/streams_groups/describe_streams_group.h"
+#include "cli/kafka/streams_groups/internal_topics.h"
+#include "cli/kafka/streams_groups/streams_options.h"
 
 namespace highwater::tools {
 namespace {

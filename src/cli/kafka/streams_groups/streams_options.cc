@@ -1,11 +1,11 @@
-#include "tools/streams_groups/streams_options.h"
+#include "cli/kafka/streams_groups/streams_options.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 
-#include "tools/consumer_groups/group_options.h"
+#include "cli/kafka/consumer_groups/group_options.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,7 +1,7 @@
 // The options of kafka-streams-groups.
 #pragma once
 
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 namespace highwater::tools {
 

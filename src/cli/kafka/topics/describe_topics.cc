@@ -1,16 +1,16 @@
-#include "tools/topics/describe_topics.h"
+#include "cli/kafka/topics/describe_topics.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
 #include "client/admin/configs.h"
 #include "client/admin/replicas.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/config_source.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/config_source.h"
 
 namespace highwater::tools {
 namespace {

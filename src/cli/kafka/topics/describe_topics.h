@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/uuid.h"
-#include "tools/frame/options.h"
-#include "tools/frame/session.h"
-#include "tools/questions/catalog.h"
+#include "cli/framework/options.h"
+#include "cli/framework/session.h"
+#include "cli/queries/catalog.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::tools {
 

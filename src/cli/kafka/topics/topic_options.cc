@@ -1,4 +1,4 @@
-#include "tools/topics/topic_options.h"
+#include "cli/kafka/topics/topic_options.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/whole_number.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,7 +1,7 @@
 // What kafka-topics can be told.
 #pragma once
 
-#include "tools/frame/options.h"
+#include "cli/framework/options.h"
 
 namespace highwater::tools {
 

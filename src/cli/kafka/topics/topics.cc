@@ -1,18 +1,18 @@
-#include "tools/topics/topics.h"
+#include "cli/kafka/topics/topics.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "machines/configs/topic_settings.h"
-#include "protocol/api/internal_topics.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/session.h"
-#include "tools/frame/words.h"
-#include "tools/questions/topic_filter.h"
-#include "tools/topics/describe_topics.h"
-#include "tools/topics/topic_options.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/session.h"
+#include "cli/framework/words.h"
+#include "cli/kafka/topics/describe_topics.h"
+#include "cli/kafka/topics/topic_options.h"
+#include "cli/queries/topic_filter.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::tools {
 namespace {

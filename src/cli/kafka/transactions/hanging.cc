@@ -1,12 +1,12 @@
-#include "tools/transactions/hanging.h"
+#include "cli/kafka/transactions/hanging.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <set>
 
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/transactions/producers.h"
+#include "cli/kafka/transactions/producers.h"
 
 namespace highwater::tools {
 

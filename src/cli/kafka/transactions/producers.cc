@@ -1,4 +1,4 @@
-#include "tools/transactions/producers.h"
+#include "cli/kafka/transactions/producers.h"
 
 #include <fmt/format.h>
 

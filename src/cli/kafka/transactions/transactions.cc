@@ -1,4 +1,4 @@
-#include "tools/transactions/transactions.h"
+#include "cli/kafka/transactions/transactions.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/endings.h"
-#include "tools/frame/kafka_version.h"
-#include "tools/frame/table.h"
-#include "tools/transactions/hanging.h"
-#include "tools/transactions/producers.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/endings.h"
+#include "cli/framework/kafka_version.h"
+#include "cli/framework/table.h"
+#include "cli/kafka/transactions/hanging.h"
+#include "cli/kafka/transactions/producers.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,16 +1,16 @@
-#include "tools/verifiable_consumer/verifiable_consumer.h"
+#include "cli/kafka/verifiable_consumer/verifiable_consumer.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/frame/words.h"
-#include "tools/traffic/events.h"
-#include "tools/traffic/tool_consumer.h"
-#include "tools/traffic/verifiable.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/framework/words.h"
+#include "cli/record_io/events.h"
+#include "cli/record_io/tool_consumer.h"
+#include "cli/record_io/verifiable.h"
 
 namespace highwater::tools {
 namespace {

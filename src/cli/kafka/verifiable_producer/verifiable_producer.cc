@@ -1,4 +1,4 @@
-#include "tools/verifiable_producer/verifiable_producer.h"
+#include "cli/kafka/verifiable_producer/verifiable_producer.h"
 
 #include <fmt/format.h>
 
@@ -6,12 +6,12 @@
 #include <deque>
 #include <nlohmann/json.hpp>
 
-#include "tools/frame/arguments.h"
-#include "tools/frame/console.h"
-#include "tools/traffic/events.h"
-#include "tools/traffic/outbox.h"
-#include "tools/traffic/pace.h"
-#include "tools/traffic/verifiable.h"
+#include "cli/framework/arguments.h"
+#include "cli/framework/console.h"
+#include "cli/record_io/events.h"
+#include "cli/record_io/outbox.h"
+#include "cli/record_io/pace.h"
+#include "cli/record_io/verifiable.h"
 
 namespace highwater::tools {
 namespace {

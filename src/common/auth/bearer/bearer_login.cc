@@ -1,4 +1,4 @@
-#include "auth/bearer/bearer_login.h"
+#include "common/auth/bearer/bearer_login.h"
 
 #include <fmt/core.h>
 
@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <utility>
 
-#include "auth/bearer/token_cache.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "machines/sasl/text.h"
+#include "common/auth/bearer/token_cache.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

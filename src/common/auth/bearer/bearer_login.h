@@ -4,8 +4,8 @@
 
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "http/client/client.h"
+#include "common/foundation/base/properties.h"
+#include "common/http/client/client.h"
 
 namespace highwater::auth {
 

@@ -1,12 +1,12 @@
-#include "auth/bearer/bearer_login.h"
+#include "common/auth/bearer/bearer_login.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
 #include <atomic>
 
-#include "http/server/server.h"
-#include "http/url.h"
+#include "common/http/server/server.h"
+#include "common/http/url.h"
 
 namespace highwater::auth {
 namespace {

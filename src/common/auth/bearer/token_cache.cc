@@ -1,8 +1,8 @@
-#include "auth/bearer/token_cache.h"
+#include "common/auth/bearer/token_cache.h"
 
 #include <algorithm>
 
-#include "io/linux/clock.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::auth {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "auth/client/token_source.h"
+#include "common/auth/client/token_source.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/client/assertion.h"
+#include "common/auth/client/assertion.h"
 
 #include <fmt/core.h>
 #include <openssl/ec.h>
@@ -8,14 +8,14 @@
 #include <array>
 #include <vector>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "foundation/json/json.h"
-#include "io/linux/identity/local_sources.h"
-#include "io/tls/openssl.h"
-#include "io/tls/store_formats.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/foundation/json/json.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/io/tls/openssl.h"
+#include "common/io/tls/store_formats.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
-#include "auth/settings/sasl_settings.h"
-#include "foundation/base/time.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::auth {
 

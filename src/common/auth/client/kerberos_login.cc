@@ -1,7 +1,7 @@
 // The client side of GSSAPI (RFC 4752), with mutual authentication.
-#include "auth/client/logins.h"
-#include "auth/settings/kerberos_settings.h"
-#include "io/linux/identity/blocking_worker.h"
+#include "common/auth/client/logins.h"
+#include "common/auth/settings/kerberos_settings.h"
+#include "common/io/linux/identity/blocking_worker.h"
 
 namespace highwater::auth {
 namespace {

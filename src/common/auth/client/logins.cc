@@ -1,10 +1,10 @@
-#include "auth/client/logins.h"
+#include "common/auth/client/logins.h"
 
 #include <algorithm>
 
-#include "auth/client/renewable_login.h"
-#include "auth/settings/sasl_settings.h"
-#include "machines/sasl/text.h"
+#include "common/auth/client/renewable_login.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "link/sasl_login.h"
+#include "common/foundation/base/properties.h"
+#include "common/link/sasl_login.h"
 
 namespace highwater::auth {
 

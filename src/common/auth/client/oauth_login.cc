@@ -1,8 +1,8 @@
 // The client side of OAUTHBEARER.
-#include "auth/client/logins.h"
-#include "auth/client/token_source.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/text.h"
+#include "common/auth/client/logins.h"
+#include "common/auth/client/token_source.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

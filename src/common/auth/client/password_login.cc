@@ -1,13 +1,13 @@
 // The client side of PLAIN and SCRAM.
 #include <mutex>
 
-#include "auth/client/logins.h"
-#include "auth/settings/sasl_settings.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "io/on_worker.h"
-#include "machines/sasl/plain.h"
-#include "machines/sasl/scram.h"
+#include "common/auth/client/logins.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/io/on_worker.h"
+#include "common/machines/sasl/plain.h"
+#include "common/machines/sasl/scram.h"
 
 namespace highwater::auth {
 namespace {

@@ -1,10 +1,10 @@
-#include "auth/client/renewable_login.h"
+#include "common/auth/client/renewable_login.h"
 
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::auth {
 namespace {

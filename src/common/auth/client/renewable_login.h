@@ -5,7 +5,7 @@
 
 #include <mutex>
 
-#include "auth/client/logins.h"
+#include "common/auth/client/logins.h"
 
 namespace highwater::auth {
 

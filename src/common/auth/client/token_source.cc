@@ -1,13 +1,13 @@
-#include "auth/client/token_source.h"
+#include "common/auth/client/token_source.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

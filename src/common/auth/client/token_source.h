@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "auth/client/assertion.h"
-#include "auth/settings/provider_endpoint.h"
-#include "io/linux/identity/blocking_worker.h"
-#include "machines/sasl/jwt.h"
+#include "common/auth/client/assertion.h"
+#include "common/auth/settings/provider_endpoint.h"
+#include "common/io/linux/identity/blocking_worker.h"
+#include "common/machines/sasl/jwt.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/providers/config_providers.h"
+#include "common/auth/providers/config_providers.h"
 
 #include <fmt/core.h>
 #include <sys/stat.h>
@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <array>
 
-#include "auth/providers/real_path.h"
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
-#include "io/linux/identity/local_sources.h"
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/text.h"
+#include "common/auth/providers/real_path.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "foundation/regex/regex.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/regex/regex.h"
 
 namespace highwater::auth {
 

@@ -1,4 +1,4 @@
-#include "auth/providers/config_providers.h"
+#include "common/auth/providers/config_providers.h"
 
 #include <doctest/doctest.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "auth/providers/references.h"
+#include "common/auth/providers/references.h"
 
 namespace highwater::auth {
 namespace {

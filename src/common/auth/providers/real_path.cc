@@ -1,4 +1,4 @@
-#include "auth/providers/real_path.h"
+#include "common/auth/providers/real_path.h"
 
 #include <filesystem>
 #include <system_error>

@@ -1,8 +1,8 @@
-#include "auth/providers/references.h"
+#include "common/auth/providers/references.h"
 
 #include <utility>
 
-#include "auth/providers/config_providers.h"
+#include "common/auth/providers/config_providers.h"
 
 namespace highwater::auth {
 namespace {

@@ -2,7 +2,7 @@
 // A failure names the key and the cause.
 #pragma once
 
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 namespace highwater::auth {
 

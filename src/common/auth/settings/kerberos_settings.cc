@@ -1,7 +1,7 @@
-#include "auth/settings/kerberos_settings.h"
+#include "common/auth/settings/kerberos_settings.h"
 
-#include "io/linux/identity/local_sources.h"
-#include "machines/sasl/text.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "auth/settings/sasl_settings.h"
-#include "io/linux/identity/kerberos.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/io/linux/identity/kerberos.h"
 
 namespace highwater::auth {
 

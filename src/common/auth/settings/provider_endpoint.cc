@@ -1,10 +1,10 @@
-#include "auth/settings/provider_endpoint.h"
+#include "common/auth/settings/provider_endpoint.h"
 
 #include <algorithm>
 
-#include "io/linux/identity/local_sources.h"
-#include "io/tls/client_pem.h"
-#include "machines/sasl/text.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/io/tls/client_pem.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

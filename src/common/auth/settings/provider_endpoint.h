@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "auth/settings/sasl_settings.h"
-#include "io/linux/identity/http_client.h"
+#include "common/auth/settings/sasl_settings.h"
+#include "common/io/linux/identity/http_client.h"
 
 namespace highwater::auth {
 

@@ -1,15 +1,15 @@
-#include "auth/settings/sasl_settings.h"
+#include "common/auth/settings/sasl_settings.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "foundation/base/check.h"
-#include "foundation/base/whole_number.h"
-#include "io/linux/identity/local_sources.h"
-#include "machines/sasl/ldap_settings.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/machines/sasl/ldap_settings.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::auth {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/mechanism.h"
+#include "common/foundation/base/properties.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::auth {
 

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater {
 

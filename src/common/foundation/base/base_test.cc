@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater {
 

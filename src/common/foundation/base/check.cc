@@ -1,4 +1,4 @@
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 #include <cstdio>
 #include <cstdlib>

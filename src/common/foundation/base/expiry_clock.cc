@@ -1,9 +1,9 @@
-#include "foundation/base/expiry_clock.h"
+#include "common/foundation/base/expiry_clock.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater {
 

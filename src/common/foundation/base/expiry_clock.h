@@ -14,7 +14,7 @@
 
 #include <cstdint>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater {
 

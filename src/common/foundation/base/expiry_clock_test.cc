@@ -1,8 +1,8 @@
-#include "foundation/base/expiry_clock.h"
+#include "common/foundation/base/expiry_clock.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater {
 namespace {

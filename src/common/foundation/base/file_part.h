@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater {
 

@@ -4,7 +4,7 @@
 #include <compare>
 #include <cstdint>
 
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater {
 

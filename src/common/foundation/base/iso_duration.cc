@@ -1,8 +1,8 @@
-#include "foundation/base/iso_duration.h"
+#include "common/foundation/base/iso_duration.h"
 
 #include <cmath>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater {
 

@@ -8,7 +8,7 @@
 
 #include <cstddef>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater {
 

@@ -1,4 +1,4 @@
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater {
 namespace {

@@ -1,4 +1,4 @@
-#include "foundation/base/log_levels.h"
+#include "common/foundation/base/log_levels.h"
 
 #include <array>
 

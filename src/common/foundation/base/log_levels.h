@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater {
 

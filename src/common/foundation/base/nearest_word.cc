@@ -1,4 +1,4 @@
-#include "foundation/base/nearest_word.h"
+#include "common/foundation/base/nearest_word.h"
 
 #include <algorithm>
 #include <vector>

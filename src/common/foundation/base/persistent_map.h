@@ -11,7 +11,7 @@
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater {
 

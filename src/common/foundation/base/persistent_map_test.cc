@@ -1,4 +1,4 @@
-#include "foundation/base/persistent_map.h"
+#include "common/foundation/base/persistent_map.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater {
 

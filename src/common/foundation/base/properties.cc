@@ -1,4 +1,4 @@
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/saved_text.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater {
 namespace {

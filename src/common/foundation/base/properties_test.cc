@@ -1,4 +1,4 @@
-#include "foundation/base/properties.h"
+#include "common/foundation/base/properties.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
-#include "foundation/base/saved_text.h"
+#include "common/foundation/base/saved_text.h"
 
 #include <cstdint>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater {
 namespace {

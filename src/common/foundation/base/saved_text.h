@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater {
 

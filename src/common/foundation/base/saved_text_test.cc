@@ -1,4 +1,4 @@
-#include "foundation/base/saved_text.h"
+#include "common/foundation/base/saved_text.h"
 
 #include <doctest/doctest.h>
 

@@ -1,10 +1,10 @@
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 #include <cstdlib>
 #include <cstring>
 #include <new>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater {
 

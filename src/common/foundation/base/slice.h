@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater {
 

@@ -1,4 +1,4 @@
-#include "foundation/base/system_files.h"
+#include "common/foundation/base/system_files.h"
 
 #include <unistd.h>
 

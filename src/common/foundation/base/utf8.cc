@@ -1,6 +1,6 @@
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater {
 namespace {

@@ -1,4 +1,4 @@
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 #include <doctest/doctest.h>
 

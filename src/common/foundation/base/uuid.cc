@@ -1,4 +1,4 @@
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater {
 namespace {

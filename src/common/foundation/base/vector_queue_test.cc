@@ -1,4 +1,4 @@
-#include "foundation/base/vector_queue.h"
+#include "common/foundation/base/vector_queue.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <deque>
 #include <memory>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater {
 namespace {

@@ -5,9 +5,9 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/compress/compressor.h"
-#include "foundation/compress/decompressor.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/foundation/compress/decompressor.h"
 
 namespace highwater::compress {
 

@@ -1,7 +1,7 @@
-#include "foundation/compress/compressor.h"
+#include "common/foundation/compress/compressor.h"
 
-#include "foundation/base/check.h"
-#include "foundation/compress/codecs.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/codecs.h"
 
 namespace highwater::compress {
 

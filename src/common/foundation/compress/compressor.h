@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/compress/codec.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/compress/codec.h"
 
 namespace highwater::compress {
 

@@ -1,8 +1,8 @@
-#include "foundation/compress/context_shelf.h"
+#include "common/foundation/compress/context_shelf.h"
 
 #include <zstd.h>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::compress {
 

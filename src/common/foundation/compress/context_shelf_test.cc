@@ -1,11 +1,11 @@
-#include "foundation/compress/context_shelf.h"
+#include "common/foundation/compress/context_shelf.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "foundation/compress/compressor.h"
-#include "foundation/compress/decompressor.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/foundation/compress/decompressor.h"
 
 namespace highwater::compress {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/compressor.h"
-#include "foundation/compress/decompressor.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/foundation/compress/decompressor.h"
 #include "tests/fuzz/peak_memory.h"
 #include "tests/fuzz/target.h"
 

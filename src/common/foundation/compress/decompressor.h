@@ -14,9 +14,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/compress/codec.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/compress/codec.h"
 
 namespace highwater::compress {
 

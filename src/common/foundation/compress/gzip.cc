@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/codecs.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/codecs.h"
 
 namespace highwater::compress {
 namespace {

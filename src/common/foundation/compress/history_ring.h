@@ -9,7 +9,7 @@
 #include <cstring>
 #include <vector>
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::compress {
 

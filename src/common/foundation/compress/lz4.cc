@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/codecs.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/codecs.h"
 
 namespace highwater::compress {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/compress/compressor.h"
-#include "foundation/compress/decompressor.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/foundation/compress/decompressor.h"
 
 namespace highwater::compress {
 namespace {

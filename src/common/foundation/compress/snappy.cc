@@ -4,8 +4,8 @@
 #include <array>
 #include <cstring>
 
-#include "foundation/compress/codecs.h"
-#include "foundation/compress/snappy_block.h"
+#include "common/foundation/compress/codecs.h"
+#include "common/foundation/compress/snappy_block.h"
 
 namespace highwater::compress {
 namespace {

@@ -1,4 +1,4 @@
-#include "foundation/compress/snappy_block.h"
+#include "common/foundation/compress/snappy_block.h"
 
 #include <snappy.h>
 

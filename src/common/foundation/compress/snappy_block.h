@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/compress/codec.h"
-#include "foundation/compress/history_ring.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/compress/codec.h"
+#include "common/foundation/compress/history_ring.h"
 
 namespace highwater::compress {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/codecs.h"
-#include "foundation/compress/context_shelf.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/codecs.h"
+#include "common/foundation/compress/context_shelf.h"
 
 namespace highwater::compress {
 namespace {

@@ -1,4 +1,4 @@
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 
 #include <cstdint>
 

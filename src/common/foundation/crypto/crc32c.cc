@@ -1,4 +1,4 @@
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>

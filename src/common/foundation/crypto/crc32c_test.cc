@@ -1,4 +1,4 @@
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::crypto {
 

@@ -1,9 +1,9 @@
-#include "foundation/crypto/scram.h"
+#include "common/foundation/crypto/scram.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::crypto {
 

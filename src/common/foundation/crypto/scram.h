@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::crypto {
 

@@ -1,4 +1,4 @@
-#include "foundation/crypto/scram.h"
+#include "common/foundation/crypto/scram.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>

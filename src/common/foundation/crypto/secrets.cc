@@ -1,12 +1,12 @@
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/crypto/secrets.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/check.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::crypto {
 namespace {

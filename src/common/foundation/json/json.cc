@@ -1,4 +1,4 @@
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 #include <fmt/format.h>
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "foundation/json/surrogates.h"
+#include "common/foundation/json/json.h"
+#include "common/foundation/json/surrogates.h"
 
 namespace highwater {
 namespace {

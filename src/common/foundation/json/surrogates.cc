@@ -1,4 +1,4 @@
-#include "foundation/json/surrogates.h"
+#include "common/foundation/json/surrogates.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,7 +1,7 @@
 #include <fmt/core.h>
 
-#include "foundation/base/utf8.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater {
 namespace {

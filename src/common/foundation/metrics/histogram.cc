@@ -1,4 +1,4 @@
-#include "foundation/metrics/histogram.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::metrics {
 

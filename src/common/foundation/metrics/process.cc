@@ -1,4 +1,4 @@
-#include "foundation/metrics/process.h"
+#include "common/foundation/metrics/process.h"
 
 #include <dirent.h>
 #include <sys/resource.h>

@@ -1,7 +1,7 @@
 // What the kernel knows about this process. These calls may block. Unreadable values are omitted.
 #pragma once
 
-#include "foundation/metrics/text_writer.h"
+#include "common/foundation/metrics/text_writer.h"
 
 namespace highwater::metrics {
 

@@ -1,10 +1,10 @@
-#include "foundation/metrics/text_writer.h"
+#include "common/foundation/metrics/text_writer.h"
 
 #include <fmt/format.h>
 
 #include <cmath>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::metrics {
 namespace {

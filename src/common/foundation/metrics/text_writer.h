@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/metrics/histogram.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::metrics {
 

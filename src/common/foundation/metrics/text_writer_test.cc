@@ -1,4 +1,4 @@
-#include "foundation/metrics/text_writer.h"
+#include "common/foundation/metrics/text_writer.h"
 
 #include <doctest/doctest.h>
 

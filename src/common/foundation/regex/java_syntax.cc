@@ -1,4 +1,4 @@
-#include "foundation/regex/java_syntax.h"
+#include "common/foundation/regex/java_syntax.h"
 
 #include <algorithm>
 #include <array>

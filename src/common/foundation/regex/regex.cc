@@ -1,4 +1,4 @@
-#include "foundation/regex/regex.h"
+#include "common/foundation/regex/regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
@@ -6,9 +6,9 @@
 #include <array>
 #include <cstdint>
 
-#include "foundation/base/check.h"
-#include "foundation/base/utf8.h"
-#include "foundation/regex/java_syntax.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/regex/java_syntax.h"
 
 namespace highwater {
 

@@ -1,4 +1,4 @@
-#include "foundation/regex/regex.h"
+#include "common/foundation/regex/regex.h"
 
 #include <doctest/doctest.h>
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/wire/form.h"
-#include "foundation/wire/values.h"
+#include "common/foundation/wire/form.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::wire {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::wire {
 

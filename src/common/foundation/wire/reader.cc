@@ -1,4 +1,4 @@
-#include "foundation/wire/reader.h"
+#include "common/foundation/wire/reader.h"
 
 namespace highwater::wire {
 

@@ -9,10 +9,10 @@
 #include <cstring>
 #include <optional>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/uuid.h"
-#include "foundation/wire/form.h"
-#include "foundation/wire/values.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/uuid.h"
+#include "common/foundation/wire/form.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::wire {
 

@@ -1,9 +1,9 @@
-#include "foundation/wire/values.h"
+#include "common/foundation/wire/values.h"
 
 #include <algorithm>
 #include <cstring>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::wire {
 

@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/file_part.h"
-#include "foundation/base/slice.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::wire {
 

@@ -2,10 +2,10 @@
 // equal values, equal sizes, the shortest form, and nothing read beyond the end or after a failure.
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/wire/measure.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/wire/measure.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -3,9 +3,9 @@
 #include <limits>
 #include <memory>
 
-#include "foundation/wire/measure.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/measure.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::wire {
 namespace {

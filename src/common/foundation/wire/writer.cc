@@ -1,8 +1,8 @@
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/writer.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::wire {
 

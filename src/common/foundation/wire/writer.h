@@ -8,12 +8,12 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/file_part.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/uuid.h"
-#include "foundation/wire/form.h"
-#include "foundation/wire/values.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/uuid.h"
+#include "common/foundation/wire/form.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::wire {
 

@@ -1,4 +1,4 @@
-#include "http/client/client.h"
+#include "common/http/client/client.h"
 
 #include <curl/curl.h>
 #include <fmt/core.h>
@@ -8,11 +8,11 @@
 #include <atomic>
 #include <mutex>
 
-#include "foundation/base/system_files.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "io/linux/identity/shared_library.h"
+#include "common/foundation/base/system_files.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::http {
 namespace {

@@ -11,10 +11,10 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "http/message.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/http/message.h"
 
 namespace highwater::http {
 

@@ -1,11 +1,11 @@
-#include "http/client/client.h"
+#include "common/http/client/client.h"
 
 #include <doctest/doctest.h>
 
 #include <future>
 
-#include "http/server/server.h"
-#include "http/url.h"
+#include "common/http/server/server.h"
+#include "common/http/url.h"
 
 namespace highwater::http {
 namespace {

@@ -1,5 +1,5 @@
-#include "http/client/client.h"
-#include "io/tls/client_pem.h"
+#include "common/http/client/client.h"
+#include "common/io/tls/client_pem.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/connection.h"
+#include "common/http/server/connection.h"
 
 #include <array>
 

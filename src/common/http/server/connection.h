@@ -1,9 +1,9 @@
 // Moves bytes between a socket and a session. Lives on the event loop.
 #pragma once
 
-#include "http/server/session.h"
-#include "io/linux/reactor_thread.h"
-#include "io/tls/tls_socket.h"
+#include "common/http/server/session.h"
+#include "common/io/linux/reactor_thread.h"
+#include "common/io/tls/tls_socket.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/dispatcher.h"
+#include "common/http/server/dispatcher.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <ctime>
 #include <exception>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::http {
 namespace {

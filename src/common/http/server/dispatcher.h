@@ -4,9 +4,9 @@
 
 #include <span>
 
-#include "http/server/origin_check.h"
-#include "http/server/stream.h"
-#include "http/server/thread_pool.h"
+#include "common/http/server/origin_check.h"
+#include "common/http/server/stream.h"
+#include "common/http/server/thread_pool.h"
 
 namespace highwater::http {
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/time.h"
-#include "http/server/request.h"
+#include "common/foundation/base/time.h"
+#include "common/http/server/request.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/http1_parser.h"
+#include "common/http/server/http1_parser.h"
 
 #include <utility>
 
@@ -7,7 +7,7 @@
 #define BOOST_BEAST_USE_STD_STRING_VIEW
 #include <boost/beast/http/basic_parser.hpp>
 
-#include "http/url.h"
+#include "common/http/url.h"
 
 namespace highwater::http {
 namespace {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <optional>
 
-#include "foundation/base/result.h"
-#include "http/server/request.h"
+#include "common/foundation/base/result.h"
+#include "common/http/server/request.h"
 
 namespace highwater::http {
 

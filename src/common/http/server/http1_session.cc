@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "http/server/http1_parser.h"
-#include "http/server/session.h"
+#include "common/http/server/http1_parser.h"
+#include "common/http/server/session.h"
 
 namespace highwater::http {
 namespace {

@@ -5,10 +5,10 @@
 #include <iterator>
 #include <map>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
-#include "http/server/session.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/server/session.h"
 
 namespace highwater::http {
 namespace {

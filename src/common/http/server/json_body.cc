@@ -1,9 +1,9 @@
-#include "http/server/json_body.h"
+#include "common/http/server/json_body.h"
 
 #include <algorithm>
 #include <bit>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::http {
 namespace {

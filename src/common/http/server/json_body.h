@@ -2,8 +2,8 @@
 // Errors: 400 with the parser's message, or those of Reservation::resize().
 #pragma once
 
-#include "foundation/json/json.h"
-#include "http/server/request.h"
+#include "common/foundation/json/json.h"
+#include "common/http/server/request.h"
 
 namespace highwater::http {
 

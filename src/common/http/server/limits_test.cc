@@ -3,9 +3,9 @@
 #include <latch>
 #include <semaphore>
 
-#include "http/server/json_body.h"
-#include "http/server/thread_pool.h"
-#include "http/server/usage.h"
+#include "common/http/server/json_body.h"
+#include "common/http/server/thread_pool.h"
+#include "common/http/server/usage.h"
 
 namespace highwater::http {
 namespace {

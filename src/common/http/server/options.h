@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "http/server/router.h"
-#include "io/socket.h"
+#include "common/foundation/base/log.h"
+#include "common/http/server/router.h"
+#include "common/io/socket.h"
 
 namespace highwater::io::tls {
 class ContextSource;

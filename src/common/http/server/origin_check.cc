@@ -1,8 +1,8 @@
-#include "http/server/origin_check.h"
+#include "common/http/server/origin_check.h"
 
 #include <algorithm>
 
-#include "http/url.h"
+#include "common/http/url.h"
 
 namespace highwater::http {
 namespace {

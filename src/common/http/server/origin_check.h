@@ -2,7 +2,7 @@
 // such as curl send no Origin, so they need no token and no special content type.
 #pragma once
 
-#include "http/server/options.h"
+#include "common/http/server/options.h"
 
 namespace highwater::http {
 

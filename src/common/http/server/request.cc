@@ -1,6 +1,6 @@
-#include "http/server/request.h"
+#include "common/http/server/request.h"
 
-#include "http/server/usage.h"
+#include "common/http/server/usage.h"
 
 namespace highwater::http {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "http/message.h"
-#include "http/server/reservation.h"
+#include "common/http/message.h"
+#include "common/http/server/reservation.h"
 
 namespace highwater::http {
 

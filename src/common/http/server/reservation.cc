@@ -1,8 +1,8 @@
-#include "http/server/reservation.h"
+#include "common/http/server/reservation.h"
 
 #include <utility>
 
-#include "http/server/usage.h"
+#include "common/http/server/usage.h"
 
 namespace highwater::http {
 

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::http {
 

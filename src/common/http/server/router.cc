@@ -1,11 +1,11 @@
-#include "http/server/router.h"
+#include "common/http/server/router.h"
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/check.h"
-#include "foundation/base/utf8.h"
-#include "http/url.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/url.h"
 
 namespace highwater::http {
 namespace {

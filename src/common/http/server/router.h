@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "http/server/exchange.h"
+#include "common/http/server/exchange.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/server.h"
+#include "common/http/server/server.h"
 
 #include <fmt/core.h>
 #include <openssl/ssl.h>
@@ -10,9 +10,9 @@
 #include <latch>
 #include <map>
 
-#include "http/server/connection.h"
-#include "http/url.h"
-#include "io/address_text.h"
+#include "common/http/server/connection.h"
+#include "common/http/url.h"
+#include "common/io/address_text.h"
 
 namespace highwater::http {
 namespace {

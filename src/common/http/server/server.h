@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "http/server/options.h"
-#include "http/server/thread_pool.h"
+#include "common/foundation/base/result.h"
+#include "common/http/server/options.h"
+#include "common/http/server/thread_pool.h"
 
 namespace highwater::http {
 

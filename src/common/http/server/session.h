@@ -1,7 +1,7 @@
 // The protocol state of one connection: bytes in, bytes out, no I/O. Destroying a session closes its streams.
 #pragma once
 
-#include "http/server/dispatcher.h"
+#include "common/http/server/dispatcher.h"
 
 namespace highwater::http {
 

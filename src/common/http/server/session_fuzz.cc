@@ -1,6 +1,6 @@
 // Any bytes on a connection, in pieces of the size that the first byte selects. All memory must be returned.
-#include "foundation/base/check.h"
-#include "http/server/test_support.h"
+#include "common/foundation/base/check.h"
+#include "common/http/server/test_support.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "http/server/test_support.h"
+#include "common/http/server/test_support.h"
 
 namespace highwater::http {
 namespace {

@@ -1,4 +1,4 @@
-#include "http/server/stream.h"
+#include "common/http/server/stream.h"
 
 #include <algorithm>
 #include <chrono>

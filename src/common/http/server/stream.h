@@ -6,8 +6,8 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "http/server/byte_queue.h"
-#include "http/server/usage.h"
+#include "common/http/server/byte_queue.h"
+#include "common/http/server/usage.h"
 
 namespace highwater::http {
 

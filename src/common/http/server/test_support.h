@@ -1,7 +1,7 @@
 // A session with a few routes, and without a socket or a clock.
 #pragma once
 
-#include "http/server/session.h"
+#include "common/http/server/session.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/thread_pool.h"
+#include "common/http/server/thread_pool.h"
 
 #include <condition_variable>
 #include <deque>
@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "http/server/usage.h"
+#include "common/http/server/usage.h"
 
 namespace highwater::http {
 

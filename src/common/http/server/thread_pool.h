@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "http/server/reservation.h"
+#include "common/http/server/reservation.h"
 
 namespace highwater::http {
 

@@ -1,4 +1,4 @@
-#include "http/server/usage.h"
+#include "common/http/server/usage.h"
 
 #include <fmt/core.h>
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <mutex>
 
-#include "http/server/options.h"
+#include "common/http/server/options.h"
 
 namespace highwater::http {
 

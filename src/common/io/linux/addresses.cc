@@ -1,4 +1,4 @@
-#include "io/linux/addresses.h"
+#include "common/io/linux/addresses.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "io/socket.h"
+#include "common/io/socket.h"
 
 namespace highwater::io {
 

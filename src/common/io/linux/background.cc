@@ -1,7 +1,7 @@
-#include "io/linux/background.h"
+#include "common/io/linux/background.h"
 
-#include "foundation/base/check.h"
-#include "io/linux/start_thread.h"
+#include "common/foundation/base/check.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
 

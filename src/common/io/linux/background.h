@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "io/future.h"
-#include "io/linux/inbox.h"
+#include "common/io/future.h"
+#include "common/io/linux/inbox.h"
 
 namespace highwater::io {
 

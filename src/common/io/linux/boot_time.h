@@ -3,8 +3,8 @@
 
 #include <ctime>
 
-#include "foundation/base/time.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/time.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::io {
 

@@ -3,7 +3,7 @@
 
 #include <ctime>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::io {
 

@@ -1,8 +1,8 @@
-#include "io/linux/cores.h"
+#include "common/io/linux/cores.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::io {
 

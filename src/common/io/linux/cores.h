@@ -8,9 +8,9 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/reactor_thread.h"
+#include "common/foundation/base/result.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/reactor_thread.h"
 
 namespace highwater::io {
 

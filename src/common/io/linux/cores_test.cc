@@ -1,11 +1,11 @@
-#include "io/linux/cores.h"
+#include "common/io/linux/cores.h"
 
 #include <doctest/doctest.h>
 #include <pthread.h>
 
 #include <thread>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 

@@ -1,9 +1,9 @@
-#include "io/linux/dial_options.h"
+#include "common/io/linux/dial_options.h"
 
 #include <algorithm>
 
-#include "io/linux/linux_network.h"
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_network.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::io {
 

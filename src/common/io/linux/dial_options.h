@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/time.h"
-#include "io/socket.h"
+#include "common/foundation/base/time.h"
+#include "common/io/socket.h"
 
 namespace highwater::io {
 

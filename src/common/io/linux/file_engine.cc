@@ -1,4 +1,4 @@
-#include "io/linux/file_engine.h"
+#include "common/io/linux/file_engine.h"
 
 #include <fcntl.h>
 

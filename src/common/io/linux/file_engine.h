@@ -4,13 +4,13 @@
 
 #include <memory>
 
-#include "io/linux/background.h"
-#include "io/linux/file_operation.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/page_watch.h"
-#include "io/linux/ring.h"
-#include "io/linux/shared_syncs.h"
-#include "io/linux/volumes.h"
+#include "common/io/linux/background.h"
+#include "common/io/linux/file_operation.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/page_watch.h"
+#include "common/io/linux/ring.h"
+#include "common/io/linux/shared_syncs.h"
+#include "common/io/linux/volumes.h"
 
 namespace highwater::io {
 

@@ -3,8 +3,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "io/linux/linux_reactor.h"
-#include "io/linux/test_support.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/linux/file_operation.h"
+#include "common/io/linux/file_operation.h"
 
 #include <unistd.h>
 
@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <climits>
 
-#include "io/linux/kernel_errors.h"
+#include "common/io/linux/kernel_errors.h"
 
 namespace highwater::io {
 

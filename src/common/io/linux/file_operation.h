@@ -10,13 +10,13 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/slice.h"
-#include "io/errors.h"
-#include "io/file.h"
-#include "io/linux/background.h"
-#include "io/linux/descriptor.h"
-#include "io/linux/page_watch.h"
-#include "io/linux/volumes.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/errors.h"
+#include "common/io/file.h"
+#include "common/io/linux/background.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/page_watch.h"
+#include "common/io/linux/volumes.h"
 
 namespace highwater::io {
 

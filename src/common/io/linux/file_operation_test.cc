@@ -1,10 +1,10 @@
-#include "io/linux/file_operation.h"
+#include "common/io/linux/file_operation.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>
 
-#include "io/linux/inbox.h"
-#include "io/linux/test_support.h"
+#include "common/io/linux/inbox.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -10,8 +10,8 @@
 
 #include <cerrno>
 
-#include "io/linux/linux_reactor.h"
-#include "io/linux/test_support.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/linux/inbox.h"
+#include "common/io/linux/inbox.h"
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>

@@ -9,8 +9,8 @@
 #include <mutex>
 #include <vector>
 
-#include "io/linux/descriptor.h"
-#include "io/linux/poller.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/poller.h"
 
 namespace highwater::io {
 

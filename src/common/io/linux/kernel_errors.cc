@@ -1,4 +1,4 @@
-#include "io/linux/kernel_errors.h"
+#include "common/io/linux/kernel_errors.h"
 
 #include <cerrno>
 

@@ -1,7 +1,7 @@
 // From the kernel's error numbers to ours. What cannot be told apart by a caller is one value here.
 #pragma once
 
-#include "io/errors.h"
+#include "common/io/errors.h"
 
 namespace highwater::io {
 

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "io/linux/linux_reactor.h"
-#include "io/linux/test_support.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

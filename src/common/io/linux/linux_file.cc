@@ -1,4 +1,4 @@
-#include "io/linux/linux_file.h"
+#include "common/io/linux/linux_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -11,9 +11,9 @@
 #include <cerrno>
 #include <utility>
 
-#include "io/linux/kernel_errors.h"
-#include "io/linux/pages.h"
-#include "io/linux/sent_file.h"
+#include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/pages.h"
+#include "common/io/linux/sent_file.h"
 
 namespace highwater::io {
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "io/file.h"
-#include "io/linux/file_engine.h"
+#include "common/io/file.h"
+#include "common/io/linux/file_engine.h"
 
 namespace highwater::io {
 

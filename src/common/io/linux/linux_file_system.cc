@@ -1,4 +1,4 @@
-#include "io/linux/linux_file_system.h"
+#include "common/io/linux/linux_file_system.h"
 
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "io/linux/linux_file.h"
-#include "io/linux/paths.h"
-#include "io/linux/resource_limits.h"
+#include "common/io/linux/linux_file.h"
+#include "common/io/linux/paths.h"
+#include "common/io/linux/resource_limits.h"
 
 namespace highwater::io {
 

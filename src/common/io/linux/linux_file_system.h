@@ -6,9 +6,9 @@
 #include <deque>
 #include <string>
 
-#include "io/file.h"
-#include "io/linux/file_engine.h"
-#include "io/task.h"
+#include "common/io/file.h"
+#include "common/io/linux/file_engine.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

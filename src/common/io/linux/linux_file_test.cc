@@ -8,10 +8,10 @@
 #include <csignal>
 #include <string>
 
-#include "io/linux/linux_reactor.h"
-#include "io/linux/test_support.h"
-#include "io/linux/volumes.h"
-#include "io/task.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/test_support.h"
+#include "common/io/linux/volumes.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/linux/linux_listener.h"
+#include "common/io/linux/linux_listener.h"
 
 #include <netinet/in.h>
 #include <sys/epoll.h>
@@ -6,9 +6,9 @@
 
 #include <cerrno>
 
-#include "foundation/base/check.h"
-#include "io/linux/kernel_errors.h"
-#include "io/linux/linux_socket.h"
+#include "common/foundation/base/check.h"
+#include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/linux_socket.h"
 
 namespace highwater::io {
 

@@ -5,12 +5,12 @@
 #include <memory>
 #include <vector>
 
-#include "io/linux/addresses.h"
-#include "io/linux/descriptor.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/poller.h"
-#include "io/ready.h"
-#include "io/socket.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/poller.h"
+#include "common/io/ready.h"
+#include "common/io/socket.h"
 
 namespace highwater::io {
 

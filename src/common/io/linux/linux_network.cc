@@ -1,4 +1,4 @@
-#include "io/linux/linux_network.h"
+#include "common/io/linux/linux_network.h"
 
 #include <netinet/in.h>
 #include <sys/epoll.h>
@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "io/linux/addresses.h"
-#include "io/linux/kernel_errors.h"
-#include "io/linux/linux_listener.h"
-#include "io/linux/linux_socket.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/linux_listener.h"
+#include "common/io/linux/linux_socket.h"
 
 namespace highwater::io {
 

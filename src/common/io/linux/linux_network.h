@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "io/linux/addresses.h"
-#include "io/linux/dial_options.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/poller.h"
-#include "io/linux/resolver.h"
-#include "io/socket.h"
-#include "io/task.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/dial_options.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/poller.h"
+#include "common/io/linux/resolver.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

@@ -1,9 +1,9 @@
-#include "io/linux/linux_network.h"
+#include "common/io/linux/linux_network.h"
 
 #include <doctest/doctest.h>
 
-#include "io/linux/descriptor.h"
-#include "io/linux/test_support.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_reactor.h"
 
 #include <fmt/core.h>
 #include <sys/random.h>
@@ -8,14 +8,14 @@
 #include <cerrno>
 #include <cstring>
 
-#include "foundation/base/expiry_clock.h"
-#include "io/linux/clock.h"
-#include "io/linux/file_engine.h"
-#include "io/linux/inbox.h"
-#include "io/linux/linux_file_system.h"
-#include "io/linux/linux_network.h"
-#include "io/linux/poller.h"
-#include "io/linux/timers.h"
+#include "common/foundation/base/expiry_clock.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/file_engine.h"
+#include "common/io/linux/inbox.h"
+#include "common/io/linux/linux_file_system.h"
+#include "common/io/linux/linux_network.h"
+#include "common/io/linux/poller.h"
+#include "common/io/linux/timers.h"
 
 namespace highwater::io {
 

@@ -8,9 +8,9 @@
 #include <functional>
 #include <memory>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "io/reactor.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/io/reactor.h"
 
 namespace highwater::io {
 

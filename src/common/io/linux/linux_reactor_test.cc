@@ -1,4 +1,4 @@
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_reactor.h"
 
 #include <doctest/doctest.h>
 
@@ -7,10 +7,10 @@
 #include <string>
 #include <thread>
 
-#include "io/linux/clock.h"
-#include "io/linux/test_support.h"
-#include "io/on_worker.h"
-#include "io/task.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/test_support.h"
+#include "common/io/on_worker.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 namespace {

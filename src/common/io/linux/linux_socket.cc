@@ -1,4 +1,4 @@
-#include "io/linux/linux_socket.h"
+#include "common/io/linux/linux_socket.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -10,9 +10,9 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "foundation/base/check.h"
-#include "io/linux/kernel_errors.h"
-#include "io/linux/sent_file.h"
+#include "common/foundation/base/check.h"
+#include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/sent_file.h"
 
 namespace highwater::io {
 

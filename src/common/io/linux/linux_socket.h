@@ -5,11 +5,11 @@
 #include <cstdint>
 #include <memory>
 
-#include "io/linux/addresses.h"
-#include "io/linux/descriptor.h"
-#include "io/linux/poller.h"
-#include "io/ready.h"
-#include "io/socket.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/linux/poller.h"
+#include "common/io/ready.h"
+#include "common/io/socket.h"
 
 namespace highwater::io {
 

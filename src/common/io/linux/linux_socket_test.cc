@@ -1,4 +1,4 @@
-#include "io/linux/linux_socket.h"
+#include "common/io/linux/linux_socket.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <string>
 
-#include "io/linux/addresses.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/test_support.h"
-#include "io/task.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/test_support.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 namespace {

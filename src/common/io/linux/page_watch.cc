@@ -1,4 +1,4 @@
-#include "io/linux/page_watch.h"
+#include "common/io/linux/page_watch.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "io/linux/pages.h"
+#include "common/io/linux/pages.h"
 
 namespace highwater::io {
 

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "io/file.h"
-#include "io/linux/descriptor.h"
+#include "common/io/file.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::io {
 

@@ -1,4 +1,4 @@
-#include "io/linux/page_watch.h"
+#include "common/io/linux/page_watch.h"
 
 #include <doctest/doctest.h>
 #include <sys/mman.h>
@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/linux/pages.h"
+#include "common/io/linux/pages.h"
 
 #include <doctest/doctest.h>
 

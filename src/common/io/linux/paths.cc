@@ -1,4 +1,4 @@
-#include "io/linux/paths.h"
+#include "common/io/linux/paths.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include <memory>
 #include <utility>
 
-#include "io/linux/kernel_errors.h"
+#include "common/io/linux/kernel_errors.h"
 
 namespace highwater::io::paths {
 

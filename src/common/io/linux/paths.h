@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/slice.h"
-#include "io/errors.h"
-#include "io/file.h"
-#include "io/linux/descriptor.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/errors.h"
+#include "common/io/file.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::io::paths {
 

@@ -1,4 +1,4 @@
-#include "io/linux/poller.h"
+#include "common/io/linux/poller.h"
 
 #include <sys/epoll.h>
 

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "foundation/base/time.h"
-#include "io/linux/descriptor.h"
+#include "common/foundation/base/time.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::io {
 

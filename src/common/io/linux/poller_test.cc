@@ -1,10 +1,10 @@
-#include "io/linux/poller.h"
+#include "common/io/linux/poller.h"
 
 #include <doctest/doctest.h>
 #include <liburing.h>
 #include <sys/epoll.h>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

@@ -1,10 +1,10 @@
-#include "io/linux/reactor_thread.h"
+#include "common/io/linux/reactor_thread.h"
 
 #include <pthread.h>
 
 #include <latch>
 
-#include "io/linux/start_thread.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
 

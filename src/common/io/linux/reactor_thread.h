@@ -5,7 +5,7 @@
 #include <functional>
 #include <memory>
 
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::io {
 

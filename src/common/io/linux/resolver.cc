@@ -1,10 +1,10 @@
-#include "io/linux/resolver.h"
+#include "common/io/linux/resolver.h"
 
 #include <utility>
 
-#include "io/linux/linux_network.h"
-#include "io/linux/linux_reactor.h"
-#include "io/linux/start_thread.h"
+#include "common/io/linux/linux_network.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
 namespace {

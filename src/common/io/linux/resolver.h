@@ -12,8 +12,8 @@
 #include <optional>
 #include <vector>
 
-#include "io/linux/addresses.h"
-#include "io/linux/inbox.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/inbox.h"
 
 namespace highwater::io {
 

@@ -1,4 +1,4 @@
-#include "io/linux/resource_limits.h"
+#include "common/io/linux/resource_limits.h"
 
 #include <sched.h>
 

@@ -1,4 +1,4 @@
-#include "io/linux/resource_limits.h"
+#include "common/io/linux/resource_limits.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <fstream>
 #include <map>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

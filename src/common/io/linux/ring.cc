@@ -1,4 +1,4 @@
-#include "io/linux/ring.h"
+#include "common/io/linux/ring.h"
 
 #include <liburing.h>
 #include <sched.h>
@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstdlib>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::io {
 

@@ -8,8 +8,8 @@
 #include <functional>
 #include <memory>
 
-#include "io/linux/file_operation.h"
-#include "io/linux/poller.h"
+#include "common/io/linux/file_operation.h"
+#include "common/io/linux/poller.h"
 
 struct io_uring;
 

@@ -5,8 +5,8 @@
 
 #include <utility>
 
-#include "io/linux/descriptor.h"
-#include "io/readable_file_handle.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/readable_file_handle.h"
 
 namespace highwater::io {
 

@@ -1,4 +1,4 @@
-#include "io/linux/shared_syncs.h"
+#include "common/io/linux/shared_syncs.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "io/linux/clock.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::io {
 

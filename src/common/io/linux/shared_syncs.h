@@ -8,9 +8,9 @@
 #include <memory>
 #include <vector>
 
-#include "io/linux/background.h"
-#include "io/linux/file_operation.h"
-#include "io/linux/volumes.h"
+#include "common/io/linux/background.h"
+#include "common/io/linux/file_operation.h"
+#include "common/io/linux/volumes.h"
 
 namespace highwater::io {
 

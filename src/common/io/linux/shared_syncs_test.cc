@@ -1,11 +1,11 @@
-#include "io/linux/shared_syncs.h"
+#include "common/io/linux/shared_syncs.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <array>
 
-#include "io/linux/test_support.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::io {
 namespace {

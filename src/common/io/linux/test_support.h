@@ -7,9 +7,9 @@
 #include <memory>
 #include <string>
 
-#include "io/linux/linux_reactor.h"
-#include "io/linux/paths.h"
-#include "io/task.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/paths.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

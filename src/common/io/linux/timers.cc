@@ -1,4 +1,4 @@
-#include "io/linux/timers.h"
+#include "common/io/linux/timers.h"
 
 #include <algorithm>
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "io/future.h"
+#include "common/foundation/base/time.h"
+#include "common/io/future.h"
 
 namespace highwater::io {
 

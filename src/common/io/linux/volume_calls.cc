@@ -1,12 +1,12 @@
-#include "io/linux/volume_calls.h"
+#include "common/io/linux/volume_calls.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
 #include <cerrno>
 
-#include "io/linux/kernel_errors.h"
-#include "io/linux/paths.h"
+#include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/paths.h"
 
 namespace highwater::io {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "io/errors.h"
+#include "common/io/errors.h"
 
 namespace highwater::io {
 

@@ -1,4 +1,4 @@
-#include "io/linux/volumes.h"
+#include "common/io/linux/volumes.h"
 
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -11,8 +11,8 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "io/linux/file_operation.h"
-#include "io/linux/kernel_errors.h"
+#include "common/io/linux/file_operation.h"
+#include "common/io/linux/kernel_errors.h"
 
 namespace highwater::io {
 

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "io/errors.h"
-#include "io/linux/descriptor.h"
+#include "common/foundation/base/time.h"
+#include "common/io/errors.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::io {
 

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <cstring>
 
-#include "foundation/base/check.h"
-#include "io/sim/fabric.h"
-#include "io/sim/reactor.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 

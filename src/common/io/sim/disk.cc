@@ -1,8 +1,8 @@
-#include "io/sim/disk.h"
+#include "common/io/sim/disk.h"
 
 #include <algorithm>
 
-#include "io/sim/machine.h"
+#include "common/io/sim/machine.h"
 
 namespace highwater::io::sim {
 

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
-#include "io/file.h"
-#include "io/sim/inode.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
+#include "common/io/file.h"
+#include "common/io/sim/inode.h"
 
 namespace highwater::io::sim {
 

@@ -1,4 +1,4 @@
-#include "io/sim/disk.h"
+#include "common/io/sim/disk.h"
 
 #include <doctest/doctest.h>
 
@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 namespace {

@@ -1,8 +1,8 @@
-#include "io/sim/fabric.h"
+#include "common/io/sim/fabric.h"
 
 #include <vector>
 
-#include "io/sim/reactor.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 

@@ -12,10 +12,10 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/slice.h"
-#include "io/errors.h"
-#include "io/sim/machine.h"
-#include "io/socket.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/errors.h"
+#include "common/io/sim/machine.h"
+#include "common/io/socket.h"
 
 namespace highwater::io::sim {
 

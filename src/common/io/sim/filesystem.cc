@@ -1,9 +1,9 @@
-#include "io/sim/filesystem.h"
+#include "common/io/sim/filesystem.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "io/sim/reactor.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 

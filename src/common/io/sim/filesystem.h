@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "io/sim/disk.h"
+#include "common/io/sim/disk.h"
 
 namespace highwater::io::sim {
 

@@ -1,10 +1,10 @@
-#include "io/sim/inode.h"
+#include "common/io/sim/inode.h"
 
 #include <algorithm>
 #include <cstring>
 #include <iterator>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::io::sim {
 

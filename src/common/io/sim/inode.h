@@ -17,12 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/file_part.h"
-#include "foundation/base/random.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "io/readable_file_handle.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/io/readable_file_handle.h"
 
 namespace highwater::io::sim {
 

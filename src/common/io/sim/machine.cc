@@ -1,10 +1,10 @@
-#include "io/sim/machine.h"
+#include "common/io/sim/machine.h"
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "io/sim/fabric.h"
-#include "io/sim/process.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/process.h"
 
 namespace highwater::io::sim {
 

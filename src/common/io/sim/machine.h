@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "io/sim/disk.h"
-#include "io/sim/world.h"
+#include "common/io/sim/disk.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::io::sim {
 

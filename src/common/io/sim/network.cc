@@ -1,8 +1,8 @@
-#include "io/sim/network.h"
+#include "common/io/sim/network.h"
 
 #include <algorithm>
 
-#include "io/sim/reactor.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 

@@ -4,7 +4,7 @@
 #include <deque>
 #include <memory>
 
-#include "io/sim/fabric.h"
+#include "common/io/sim/fabric.h"
 
 namespace highwater::io::sim {
 

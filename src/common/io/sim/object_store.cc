@@ -1,12 +1,12 @@
-#include "io/sim/object_store.h"
+#include "common/io/sim/object_store.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::io::sim {
 

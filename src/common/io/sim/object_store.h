@@ -10,10 +10,10 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/random.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "io/object_store.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/io/object_store.h"
 
 namespace highwater::io::sim {
 

@@ -1,6 +1,6 @@
-#include "io/sim/process.h"
+#include "common/io/sim/process.h"
 
-#include "io/sim/reactor.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 

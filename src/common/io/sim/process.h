@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "io/sim/machine.h"
+#include "common/io/sim/machine.h"
 
 namespace highwater::io::sim {
 

@@ -1,9 +1,9 @@
-#include "io/sim/reactor.h"
+#include "common/io/sim/reactor.h"
 
 #include <algorithm>
 
-#include "io/sim/filesystem.h"
-#include "io/sim/network.h"
+#include "common/io/sim/filesystem.h"
+#include "common/io/sim/network.h"
 
 namespace highwater::io::sim {
 

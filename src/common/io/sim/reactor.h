@@ -6,9 +6,9 @@
 #include <functional>
 #include <memory>
 
-#include "foundation/base/expiry_clock.h"
-#include "io/reactor.h"
-#include "io/sim/process.h"
+#include "common/foundation/base/expiry_clock.h"
+#include "common/io/reactor.h"
+#include "common/io/sim/process.h"
 
 namespace highwater::io::sim {
 

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "io/sim/fabric.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
 
 namespace highwater::io::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/sim/trace.h"
+#include "common/io/sim/trace.h"
 
 #include <fmt/core.h>
 #include <xxhash.h>

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::io::sim {
 

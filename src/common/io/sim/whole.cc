@@ -1,4 +1,4 @@
-#include "io/sim/whole.h"
+#include "common/io/sim/whole.h"
 
 namespace highwater::io::sim {
 

@@ -1,9 +1,9 @@
 // For programs that play a peer in tests: all bytes of a frame, however many the socket takes or gives at a time.
 #pragma once
 
-#include "foundation/base/bytes.h"
-#include "io/socket.h"
-#include "io/task.h"
+#include "common/foundation/base/bytes.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
 
 namespace highwater::io::sim {
 

@@ -1,11 +1,11 @@
-#include "io/sim/world.h"
+#include "common/io/sim/world.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "io/sim/fabric.h"
-#include "io/sim/machine.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/machine.h"
 
 namespace highwater::io::sim {
 

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
-#include "io/sim/trace.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
+#include "common/io/sim/trace.h"
 
 namespace highwater::io::sim {
 

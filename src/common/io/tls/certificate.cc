@@ -1,4 +1,4 @@
-#include "io/tls/certificate.h"
+#include "common/io/tls/certificate.h"
 
 #include <fmt/core.h>
 #include <openssl/x509v3.h>
@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "foundation/base/time.h"
-#include "io/tls/openssl.h"
+#include "common/foundation/base/time.h"
+#include "common/io/tls/openssl.h"
 
 namespace highwater::io::tls {
 

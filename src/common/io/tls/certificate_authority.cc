@@ -1,10 +1,10 @@
-#include "io/tls/certificate_authority.h"
+#include "common/io/tls/certificate_authority.h"
 
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "foundation/base/bytes.h"
-#include "io/tls/store_formats.h"
+#include "common/foundation/base/bytes.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 namespace {

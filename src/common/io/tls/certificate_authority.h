@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::io::tls {
 

@@ -1,8 +1,8 @@
-#include "io/tls/client_pem.h"
+#include "common/io/tls/client_pem.h"
 
 #include <openssl/pem.h>
 
-#include "io/tls/stores.h"
+#include "common/io/tls/stores.h"
 
 namespace highwater::io::tls {
 namespace {

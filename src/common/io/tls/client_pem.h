@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "foundation/base/result.h"
-#include "io/tls/settings.h"
+#include "common/foundation/base/result.h"
+#include "common/io/tls/settings.h"
 
 namespace highwater::io::tls {
 

@@ -1,4 +1,4 @@
-#include "io/tls/context.h"
+#include "common/io/tls/context.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>
@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/system_files.h"
-#include "io/tls/stores.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/system_files.h"
+#include "common/io/tls/stores.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "io/tls/certificate.h"
-#include "io/tls/settings.h"
-#include "io/tls/store_formats.h"
+#include "common/io/tls/certificate.h"
+#include "common/io/tls/settings.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 

@@ -1,4 +1,4 @@
-#include "io/tls/equal_subjects.h"
+#include "common/io/tls/equal_subjects.h"
 
 #include <openssl/err.h>
 #include <openssl/x509.h>
@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "io/tls/openssl.h"
+#include "common/foundation/base/bytes.h"
+#include "common/io/tls/openssl.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -7,11 +7,11 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/bytes.h"
-#include "io/tls/context.h"
-#include "io/tls/openssl.h"
-#include "io/tls/session.h"
-#include "io/tls/settings.h"
+#include "common/foundation/base/bytes.h"
+#include "common/io/tls/context.h"
+#include "common/io/tls/openssl.h"
+#include "common/io/tls/session.h"
+#include "common/io/tls/settings.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -1,7 +1,7 @@
-#include "io/tls/handshake_queue.h"
+#include "common/io/tls/handshake_queue.h"
 
-#include "io/on_worker.h"
-#include "io/tls/session.h"
+#include "common/io/on_worker.h"
+#include "common/io/tls/session.h"
 
 namespace highwater::io::tls {
 

@@ -5,7 +5,7 @@
 #include <deque>
 #include <memory>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::io::tls {
 

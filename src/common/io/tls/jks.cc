@@ -3,9 +3,9 @@
 #include <openssl/sha.h>
 #include <openssl/x509.h>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/utf8.h"
-#include "io/tls/store_formats.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 namespace {

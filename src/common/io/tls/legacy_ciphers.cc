@@ -1,4 +1,4 @@
-#include "io/tls/legacy_ciphers.h"
+#include "common/io/tls/legacy_ciphers.h"
 
 #include <dlfcn.h>
 #include <openssl/err.h>

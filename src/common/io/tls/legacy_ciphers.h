@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "io/tls/store_formats.h"
+#include "common/io/tls/store_formats.h"
 
 // NOLINTBEGIN(readability-identifier-naming)
 struct ossl_lib_ctx_st;

@@ -1,4 +1,4 @@
-#include "io/tls/openssl.h"
+#include "common/io/tls/openssl.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 #include <openssl/pem.h>
 
-#include "io/tls/legacy_ciphers.h"
-#include "io/tls/store_formats.h"
+#include "common/io/tls/legacy_ciphers.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 namespace {

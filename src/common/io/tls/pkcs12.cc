@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "io/tls/legacy_ciphers.h"
-#include "io/tls/store_formats.h"
+#include "common/io/tls/legacy_ciphers.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 namespace {

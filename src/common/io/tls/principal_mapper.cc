@@ -1,4 +1,4 @@
-#include "io/tls/principal_mapper.h"
+#include "common/io/tls/principal_mapper.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <cwctype>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "io/tls/openssl.h"
-#include "io/tls/settings.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/openssl.h"
+#include "common/io/tls/settings.h"
 
 namespace highwater::io::tls {
 namespace {

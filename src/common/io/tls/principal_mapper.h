@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/regex/regex.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/regex/regex.h"
 
 namespace highwater::io::tls {
 

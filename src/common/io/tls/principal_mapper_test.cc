@@ -1,4 +1,4 @@
-#include "io/tls/principal_mapper.h"
+#include "common/io/tls/principal_mapper.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "io/tls/session.h"
+#include "common/io/tls/session.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>
@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/base/utf8.h"
-#include "io/tls/equal_subjects.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/tls/equal_subjects.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/bytes.h"
-#include "io/tls/context.h"
+#include "common/foundation/base/bytes.h"
+#include "common/io/tls/context.h"
 
 namespace highwater::io::tls {
 

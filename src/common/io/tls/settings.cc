@@ -1,4 +1,4 @@
-#include "io/tls/settings.h"
+#include "common/io/tls/settings.h"
 
 #include <algorithm>
 #include <utility>

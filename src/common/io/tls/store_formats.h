@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "io/tls/openssl.h"
+#include "common/foundation/base/result.h"
+#include "common/io/tls/openssl.h"
 
 namespace highwater::io::tls {
 

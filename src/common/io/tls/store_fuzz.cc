@@ -1,8 +1,8 @@
 // The store parsers that are our own: JKS and the PEM block splitter.
-#include "foundation/base/check.h"
-#include "io/tls/certificate.h"
-#include "io/tls/store_formats.h"
-#include "io/tls/test_fixtures.h"
+#include "common/foundation/base/check.h"
+#include "common/io/tls/certificate.h"
+#include "common/io/tls/store_formats.h"
+#include "common/io/tls/test_fixtures.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,4 +1,4 @@
-#include "io/tls/stores.h"
+#include "common/io/tls/stores.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>

@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <string>
 
-#include "io/tls/settings.h"
-#include "io/tls/store_formats.h"
+#include "common/io/tls/settings.h"
+#include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
 

@@ -1,12 +1,12 @@
-#include "io/tls/stores.h"
+#include "common/io/tls/stores.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "foundation/base/random.h"
-#include "io/tls/session.h"
-#include "io/tls/test_fixtures.h"
+#include "common/foundation/base/random.h"
+#include "common/io/tls/session.h"
+#include "common/io/tls/test_fixtures.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -1,10 +1,10 @@
-#include "io/tls/tls_socket.h"
+#include "common/io/tls/tls_socket.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "io/readable_file_handle.h"
+#include "common/io/readable_file_handle.h"
 
 namespace highwater::io::tls {
 namespace {

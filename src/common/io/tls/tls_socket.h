@@ -10,9 +10,9 @@
 #include <span>
 #include <string>
 
-#include "io/reactor.h"
-#include "io/tls/handshake_queue.h"
-#include "io/tls/session.h"
+#include "common/io/reactor.h"
+#include "common/io/tls/handshake_queue.h"
+#include "common/io/tls/session.h"
 
 namespace highwater::io::tls {
 

@@ -1,13 +1,13 @@
-#include "io/tls/tls_socket.h"
+#include "common/io/tls/tls_socket.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "io/linux/sent_file.h"
-#include "io/linux/test_support.h"
-#include "io/tls/certificate_authority.h"
+#include "common/io/linux/sent_file.h"
+#include "common/io/linux/test_support.h"
+#include "common/io/tls/certificate_authority.h"
 
 namespace highwater::io::tls {
 namespace {

@@ -1,13 +1,13 @@
-// golden/access/decisions.txt holds the decisions of Apache's StandardAuthorizer (tests/golden/AclVectors.java).
+// golden/access/decisions.txt holds the decisions of Apache's StandardAuthorizer (tests/common/golden/AclVectors.java).
 #include <doctest/doctest.h>
 
 #include <map>
 #include <sstream>
 #include <string>
 
-#include "machines/access/acl_filter.h"
-#include "machines/access/audit_line.h"
-#include "machines/access/decision_cache.h"
+#include "common/machines/access/acl_filter.h"
+#include "common/machines/access/audit_line.h"
+#include "common/machines/access/decision_cache.h"
 
 namespace highwater::access {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/access/acl_decision.h"
+#include "common/machines/access/acl_decision.h"
 
 #include <algorithm>
 #include <span>

@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "machines/access/groups.h"
-#include "machines/metadata/acl_index.h"
-#include "protocol/api/acl.h"
+#include "common/machines/access/groups.h"
+#include "common/machines/metadata/acl_index.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::access {
 

@@ -1,8 +1,8 @@
-#include "machines/access/acl_filter.h"
+#include "common/machines/access/acl_filter.h"
 
 #include <utility>
 
-#include "machines/access/acl_decision.h"
+#include "common/machines/access/acl_decision.h"
 
 namespace highwater::access {
 namespace {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "machines/metadata/acl_index.h"
-#include "protocol/api/acl.h"
+#include "common/machines/metadata/acl_index.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::access {
 

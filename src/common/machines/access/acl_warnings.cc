@@ -1,11 +1,11 @@
-#include "machines/access/acl_warnings.h"
+#include "common/machines/access/acl_warnings.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "machines/access/acl_decision.h"
-#include "machines/metadata/groups_feature.h"
+#include "common/machines/access/acl_decision.h"
+#include "common/machines/metadata/groups_feature.h"
 
 namespace highwater::access {
 namespace {

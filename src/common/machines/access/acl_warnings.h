@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/acl.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/acl.h"
 
 namespace highwater::access {
 

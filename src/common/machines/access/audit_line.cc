@@ -1,11 +1,11 @@
-#include "machines/access/audit_line.h"
+#include "common/machines/access/audit_line.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "protocol/api/acl_names.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::access {
 namespace {

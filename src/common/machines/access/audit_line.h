@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "machines/access/acl_decision.h"
+#include "common/machines/access/acl_decision.h"
 
 namespace highwater::access {
 

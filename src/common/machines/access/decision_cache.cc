@@ -1,4 +1,4 @@
-#include "machines/access/decision_cache.h"
+#include "common/machines/access/decision_cache.h"
 
 #include <functional>
 

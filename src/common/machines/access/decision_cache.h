@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "machines/access/acl_decision.h"
+#include "common/machines/access/acl_decision.h"
 
 namespace highwater::access {
 

@@ -1,9 +1,9 @@
-#include "machines/access/groups.h"
+#include "common/machines/access/groups.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::access {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::access {
 

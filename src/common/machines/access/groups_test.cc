@@ -1,12 +1,12 @@
-#include "machines/access/groups.h"
+#include "common/machines/access/groups.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <random>
 
-#include "machines/access/acl_warnings.h"
-#include "machines/access/decision_cache.h"
+#include "common/machines/access/acl_warnings.h"
+#include "common/machines/access/decision_cache.h"
 
 namespace highwater::access {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/balance/cluster.h"
+#include "common/machines/balance/cluster.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
-#include "machines/balance/disk_report.h"
+#include "common/machines/balance/disk_report.h"
 
 #include <algorithm>
 
-#include "protocol/messages/describe_log_dirs_response.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::balance {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/time.h"
-#include "machines/balance/cluster.h"
-#include "protocol/messages/fwd.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/balance/cluster.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::balance {
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <optional>
 
-#include "machines/balance/goals.h"
+#include "common/machines/balance/goals.h"
 
 namespace highwater::balance {
 

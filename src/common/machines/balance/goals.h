@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "machines/balance/layout.h"
+#include "common/machines/balance/layout.h"
 
 namespace highwater::balance {
 

@@ -1,9 +1,9 @@
-#include "machines/balance/layout.h"
+#include "common/machines/balance/layout.h"
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::balance {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "machines/balance/planner.h"
+#include "common/machines/balance/planner.h"
 
 namespace highwater::balance {
 

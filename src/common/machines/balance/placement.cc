@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "machines/balance/goals.h"
+#include "common/machines/balance/goals.h"
 
 namespace highwater::balance {
 

@@ -1,4 +1,4 @@
-#include "machines/balance/planner.h"
+#include "common/machines/balance/planner.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include <iterator>
 #include <map>
 
-#include "machines/balance/goals.h"
+#include "common/machines/balance/goals.h"
 
 namespace highwater::balance {
 

@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/balance/cluster.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/balance/cluster.h"
 
 namespace highwater::balance {
 

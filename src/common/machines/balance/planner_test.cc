@@ -1,4 +1,4 @@
-#include "machines/balance/planner.h"
+#include "common/machines/balance/planner.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::balance {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "machines/balance/goals.h"
+#include "common/machines/balance/goals.h"
 
 namespace highwater::balance {
 

@@ -1,12 +1,12 @@
-#include "machines/balance/throttle.h"
+#include "common/machines/balance/throttle.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "protocol/messages/incremental_alter_configs_request.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/messages/incremental_alter_configs_request.h"
 
 namespace highwater::balance {
 

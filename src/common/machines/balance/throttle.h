@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/balance/planner.h"
-#include "protocol/messages/fwd.h"
+#include "common/machines/balance/planner.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::balance {
 

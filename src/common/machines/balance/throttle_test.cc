@@ -1,9 +1,9 @@
-#include "machines/balance/throttle.h"
+#include "common/machines/balance/throttle.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/balance/disk_report.h"
-#include "protocol/messages/describe_log_dirs_response.h"
+#include "common/machines/balance/disk_report.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::balance {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/configs/alter_op.h"
+#include "common/machines/configs/alter_op.h"
 
 #include <algorithm>
 #include <map>

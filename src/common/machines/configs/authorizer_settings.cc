@@ -1,4 +1,4 @@
-#include "machines/configs/authorizer_settings.h"
+#include "common/machines/configs/authorizer_settings.h"
 
 #include <fmt/format.h>
 

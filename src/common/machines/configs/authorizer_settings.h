@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 

@@ -1,14 +1,14 @@
-#include "machines/configs/broker_rules.h"
+#include "common/machines/configs/broker_rules.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/coordinator_rules.h"
-#include "machines/configs/dynamic_limits.h"
-#include "machines/configs/endpoints.h"
-#include "machines/configs/waiting.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/coordinator_rules.h"
+#include "common/machines/configs/dynamic_limits.h"
+#include "common/machines/configs/endpoints.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::configs {
 namespace {

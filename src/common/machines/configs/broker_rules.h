@@ -1,8 +1,8 @@
 // The rules between keys of a node's configuration (kafka.server.KafkaConfig.validateValues), each with its sentence.
 #pragma once
 
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 

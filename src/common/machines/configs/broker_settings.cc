@@ -1,17 +1,17 @@
-#include "machines/configs/broker_settings.h"
+#include "common/machines/configs/broker_settings.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "machines/configs/authorizer_settings.h"
-#include "machines/configs/broker_rules.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/endpoints.h"
-#include "machines/configs/tiered_topic_rules.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/authorizer_settings.h"
+#include "common/machines/configs/broker_rules.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/endpoints.h"
+#include "common/machines/configs/tiered_topic_rules.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

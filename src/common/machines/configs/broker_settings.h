@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/special_values.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/special_values.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

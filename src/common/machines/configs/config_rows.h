@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "machines/configs/config_table.h"
+#include "common/machines/configs/config_table.h"
 
 namespace highwater::configs {
 

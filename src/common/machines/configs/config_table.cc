@@ -1,10 +1,10 @@
-#include "machines/configs/config_table.h"
+#include "common/machines/configs/config_table.h"
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/nearest_word.h"
-#include "machines/configs/config_rows.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/machines/configs/config_rows.h"
 
 namespace highwater::configs {
 namespace {

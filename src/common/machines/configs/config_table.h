@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::configs {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 namespace {

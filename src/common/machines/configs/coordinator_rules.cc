@@ -1,4 +1,4 @@
-#include "machines/configs/coordinator_rules.h"
+#include "common/machines/configs/coordinator_rules.h"
 
 #include <fmt/format.h>
 

@@ -3,8 +3,8 @@
 // ShareGroupConfig, ShareCoordinatorConfig, and KafkaConfig's own look at the rebalance protocols.
 #pragma once
 
-#include "foundation/base/result.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 

@@ -1,4 +1,4 @@
-#include "machines/configs/declared_order.h"
+#include "common/machines/configs/declared_order.h"
 
 #include <algorithm>
 #include <span>

@@ -5,8 +5,8 @@
 
 #include <vector>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

@@ -1,4 +1,4 @@
-#include "machines/configs/dynamic_broker.h"
+#include "common/machines/configs/dynamic_broker.h"
 
 #include <fmt/format.h>
 
@@ -6,13 +6,13 @@
 #include <array>
 #include <span>
 
-#include "machines/configs/alter_op.h"
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/coordinator_rules.h"
-#include "machines/configs/declared_order.h"
-#include "machines/configs/dynamic_limits.h"
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/coordinator_rules.h"
+#include "common/machines/configs/declared_order.h"
+#include "common/machines/configs/dynamic_limits.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

@@ -1,12 +1,12 @@
-#include "machines/configs/dynamic_limits.h"
+#include "common/machines/configs/dynamic_limits.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "machines/configs/config_table.h"
-#include "machines/configs/tiered_topic_rules.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/tiered_topic_rules.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

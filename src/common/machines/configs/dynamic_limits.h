@@ -3,8 +3,8 @@
 // ConnectionQuotas and DynamicMetricsReporters.
 #pragma once
 
-#include "foundation/base/result.h"
-#include "machines/configs/broker_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::configs {
 

@@ -1,10 +1,10 @@
 #include <doctest/doctest.h>
 
-#include "machines/configs/alter_op.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/resource_rules.h"
-#include "machines/configs/values.h"
-#include "machines/configs/waiting.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/resource_rules.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::configs {
 namespace {

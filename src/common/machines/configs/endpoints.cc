@@ -1,10 +1,10 @@
-#include "machines/configs/endpoints.h"
+#include "common/machines/configs/endpoints.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::configs {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/configs/broker_settings.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/broker_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 

@@ -1,11 +1,11 @@
-#include "machines/configs/java_order.h"
+#include "common/machines/configs/java_order.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::configs {
 namespace {

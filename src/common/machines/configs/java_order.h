@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

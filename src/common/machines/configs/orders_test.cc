@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "machines/configs/declared_order.h"
-#include "machines/configs/java_order.h"
+#include "common/machines/configs/declared_order.h"
+#include "common/machines/configs/java_order.h"
 
 namespace highwater::configs {
 namespace {

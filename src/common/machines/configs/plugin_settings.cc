@@ -1,5 +1,5 @@
 // Names, defaults and bounds: Aiven's docs/configs.rst, and Kafka's TopicBasedRemoteLogMetadataManagerConfig.
-#include "machines/configs/plugin_settings.h"
+#include "common/machines/configs/plugin_settings.h"
 
 #include <fmt/core.h>
 
@@ -9,10 +9,10 @@
 #include <span>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "machines/configs/config_rows.h"
-#include "machines/configs/values.h"
-#include "machines/configs/waiting.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/config_rows.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::configs {
 namespace {

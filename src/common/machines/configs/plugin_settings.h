@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "machines/configs/tiering_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::configs {
 

@@ -1,6 +1,6 @@
 // Rates that are set while a broker runs and never in a file (KIP-73, KIP-113): Kafka's QuotaConfig.brokerQuotaConfigs.
 // They are shown only when they are set.
-#include "machines/configs/config_rows.h"
+#include "common/machines/configs/config_rows.h"
 
 namespace highwater::configs {
 namespace {

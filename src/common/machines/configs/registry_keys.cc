@@ -1,5 +1,5 @@
 // The broker's keys for schema validation, named as in Confluent Server. Columns as in own_keys.cc.
-#include "machines/configs/config_rows.h"
+#include "common/machines/configs/config_rows.h"
 
 namespace highwater::configs {
 namespace {

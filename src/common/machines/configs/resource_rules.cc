@@ -1,4 +1,4 @@
-#include "machines/configs/resource_rules.h"
+#include "common/machines/configs/resource_rules.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 #include <array>
 #include <optional>
 
-#include "machines/configs/alter_op.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/declared_order.h"
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/alter_op.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/declared_order.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

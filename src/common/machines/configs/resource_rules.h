@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

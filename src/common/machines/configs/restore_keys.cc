@@ -1,4 +1,4 @@
-#include "machines/configs/restore_keys.h"
+#include "common/machines/configs/restore_keys.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <string>
 
-#include "foundation/base/whole_number.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

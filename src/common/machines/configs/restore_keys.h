@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

@@ -1,4 +1,4 @@
-#include "machines/configs/restore_keys.h"
+#include "common/machines/configs/restore_keys.h"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // TLS, SASL, delegation tokens and authorization. Facts from the ConfigDefs of Kafka 4.3; one row per key:
 // name, type, default, allowed values, importance, who may change it, whether it acts here, words.
-#include "machines/configs/config_rows.h"
+#include "common/machines/configs/config_rows.h"
 
 namespace highwater::configs {
 namespace {

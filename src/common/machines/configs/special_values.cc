@@ -1,4 +1,4 @@
-#include "machines/configs/special_values.h"
+#include "common/machines/configs/special_values.h"
 
 #include <fmt/format.h>
 

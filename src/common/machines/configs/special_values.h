@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/configs/config_table.h"
+#include "common/machines/configs/config_table.h"
 
 namespace highwater::configs {
 

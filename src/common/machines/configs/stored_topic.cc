@@ -1,6 +1,6 @@
-#include "machines/configs/stored_topic.h"
+#include "common/machines/configs/stored_topic.h"
 
-#include "machines/configs/config_table.h"
+#include "common/machines/configs/config_table.h"
 
 namespace highwater::configs {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

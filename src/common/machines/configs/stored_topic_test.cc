@@ -1,4 +1,4 @@
-#include "machines/configs/stored_topic.h"
+#include "common/machines/configs/stored_topic.h"
 
 #include <doctest/doctest.h>
 

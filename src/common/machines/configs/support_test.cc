@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "machines/configs/config_table.h"
+#include "common/machines/configs/config_table.h"
 
 namespace highwater::configs {
 namespace {

@@ -1,10 +1,10 @@
-#include "machines/configs/tiered_topic_rules.h"
+#include "common/machines/configs/tiered_topic_rules.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

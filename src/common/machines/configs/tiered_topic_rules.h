@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
 

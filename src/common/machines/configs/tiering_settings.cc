@@ -1,12 +1,12 @@
-#include "machines/configs/tiering_settings.h"
+#include "common/machines/configs/tiering_settings.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "machines/configs/plugin_settings.h"
-#include "machines/configs/values.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/plugin_settings.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "machines/configs/plugin_settings.h"
-#include "machines/configs/tiered_topic_rules.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/configs/waiting.h"
+#include "common/machines/configs/plugin_settings.h"
+#include "common/machines/configs/tiered_topic_rules.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/configs/waiting.h"
 
 namespace highwater::configs {
 namespace {

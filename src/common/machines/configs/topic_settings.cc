@@ -1,15 +1,15 @@
-#include "machines/configs/topic_settings.h"
+#include "common/machines/configs/topic_settings.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "machines/configs/config_table.h"
-#include "machines/configs/declared_order.h"
-#include "machines/configs/java_order.h"
-#include "machines/configs/values.h"
-#include "protocol/api/mirror.h"
+#include "common/foundation/base/check.h"
+#include "common/machines/configs/config_table.h"
+#include "common/machines/configs/declared_order.h"
+#include "common/machines/configs/java_order.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/mirror.h"
 
 namespace highwater::configs {
 namespace {

@@ -1,13 +1,13 @@
-#include "machines/configs/values.h"
+#include "common/machines/configs/values.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/check.h"
-#include "foundation/base/whole_number.h"
-#include "machines/configs/special_values.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/configs/special_values.h"
 
 namespace highwater::configs {
 namespace {

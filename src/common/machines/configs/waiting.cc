@@ -1,8 +1,8 @@
-#include "machines/configs/waiting.h"
+#include "common/machines/configs/waiting.h"
 
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/restore_keys.h"
-#include "machines/configs/values.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::configs {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/metadata/acl_index.h"
+#include "common/machines/metadata/acl_index.h"
 
 namespace highwater::metadata {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/persistent_map.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/persistent_map.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::metadata {
 

@@ -2,8 +2,8 @@
 // which one runs, so a new type that is not handled here does not compile.
 #pragma once
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::metadata {
 

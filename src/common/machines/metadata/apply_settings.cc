@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "machines/metadata/apply.h"
+#include "common/machines/metadata/apply.h"
 
 namespace highwater::metadata {
 

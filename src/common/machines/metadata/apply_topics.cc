@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "machines/metadata/apply.h"
-#include "machines/metadata/partition_merge.h"
+#include "common/machines/metadata/apply.h"
+#include "common/machines/metadata/partition_merge.h"
 
 namespace highwater::metadata {
 

@@ -1,8 +1,8 @@
-#include "machines/metadata/delta.h"
+#include "common/machines/metadata/delta.h"
 
 #include <utility>
 
-#include "machines/metadata/apply.h"
+#include "common/machines/metadata/apply.h"
 
 namespace highwater::metadata {
 

@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::metadata {
 

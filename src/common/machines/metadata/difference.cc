@@ -1,4 +1,4 @@
-#include "machines/metadata/difference.h"
+#include "common/machines/metadata/difference.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "machines/metadata/apply.h"
+#include "common/machines/metadata/apply.h"
 
 namespace highwater::metadata {
 

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <span>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::metadata {
 

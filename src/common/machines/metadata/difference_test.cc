@@ -1,4 +1,4 @@
-#include "machines/metadata/difference.h"
+#include "common/machines/metadata/difference.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
@@ -7,10 +7,10 @@
 #include <map>
 #include <string>
 
-#include "foundation/base/random.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
+#include "common/foundation/base/random.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::metadata {
 

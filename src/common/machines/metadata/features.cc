@@ -1,10 +1,10 @@
-#include "machines/metadata/features.h"
+#include "common/machines/metadata/features.h"
 
 #include <fmt/core.h>
 
 #include <array>
 
-#include "machines/metadata/unstable_features.h"
+#include "common/machines/metadata/unstable_features.h"
 
 namespace highwater::metadata {
 

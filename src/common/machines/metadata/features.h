@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::metadata {
 

@@ -1,4 +1,4 @@
-#include "machines/metadata/image.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::metadata {
 

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/persistent_map.h"
-#include "foundation/base/uuid.h"
-#include "machines/metadata/acl_index.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/persistent_map.h"
+#include "common/foundation/base/uuid.h"
+#include "common/machines/metadata/acl_index.h"
 
 namespace highwater::metadata {
 

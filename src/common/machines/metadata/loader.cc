@@ -1,4 +1,4 @@
-#include "machines/metadata/loader.h"
+#include "common/machines/metadata/loader.h"
 
 #include <fmt/core.h>
 

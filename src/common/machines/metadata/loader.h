@@ -7,11 +7,11 @@
 #include <optional>
 #include <span>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/difference.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/difference.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::metadata {
 

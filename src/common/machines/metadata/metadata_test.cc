@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::metadata {
 

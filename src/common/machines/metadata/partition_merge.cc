@@ -1,4 +1,4 @@
-#include "machines/metadata/partition_merge.h"
+#include "common/machines/metadata/partition_merge.h"
 
 #include <fmt/core.h>
 

@@ -4,9 +4,9 @@
 
 #include <cstdint>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/image.h"
-#include "protocol/messages/partition_change_record.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/messages/partition_change_record.h"
 
 namespace highwater::metadata {
 

@@ -1,12 +1,12 @@
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/records.h"
 
 #include <fmt/core.h>
 
 #include <string_view>
 #include <utility>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::metadata {
 

@@ -1,9 +1,9 @@
-#include "machines/metadata/snapshot.h"
+#include "common/machines/metadata/snapshot.h"
 
 #include <iterator>
 #include <utility>
 
-#include "machines/metadata/features.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::metadata {
 

@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <optional>
 
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::metadata {
 

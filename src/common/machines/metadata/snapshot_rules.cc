@@ -1,4 +1,4 @@
-#include "machines/metadata/snapshot_rules.h"
+#include "common/machines/metadata/snapshot_rules.h"
 
 #include <fmt/core.h>
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::metadata {
 

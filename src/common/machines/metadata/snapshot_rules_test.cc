@@ -1,13 +1,13 @@
-#include "machines/metadata/snapshot_rules.h"
+#include "common/machines/metadata/snapshot_rules.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-#include "machines/metadata/delta.h"
-#include "machines/metadata/features.h"
-#include "machines/metadata/records.h"
-#include "machines/metadata/snapshot.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/features.h"
+#include "common/machines/metadata/records.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::metadata {
 

@@ -2,7 +2,7 @@
 // neither records nor behaviour. Kafka: MetadataVersion.latestTesting.
 #pragma once
 
-#include "machines/metadata/features.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::metadata {
 

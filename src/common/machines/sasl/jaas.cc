@@ -1,4 +1,4 @@
-#include "machines/sasl/jaas.h"
+#include "common/machines/sasl/jaas.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

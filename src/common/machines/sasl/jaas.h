@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::sasl {
 

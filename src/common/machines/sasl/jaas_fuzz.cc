@@ -1,8 +1,8 @@
 // JAAS strings and files, JVM options and Kerberos rules. Any text is parsed or refused with a cause, and a parsed
 // login module survives being written and parsed again.
-#include "foundation/base/check.h"
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/kerberos_names.h"
+#include "common/foundation/base/check.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/kerberos_names.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

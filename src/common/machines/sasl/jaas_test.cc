@@ -1,4 +1,4 @@
-#include "machines/sasl/jaas.h"
+#include "common/machines/sasl/jaas.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "machines/sasl/jwt.h"
+#include "common/machines/sasl/jwt.h"
 
 #include <cjose/cjose.h>
 #include <fmt/core.h>
@@ -9,10 +9,10 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/mechanism.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::sasl {
 

@@ -1,10 +1,10 @@
-#include "machines/sasl/kerberos_names.h"
+#include "common/machines/sasl/kerberos_names.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -1,4 +1,4 @@
-#include "machines/sasl/kerberos_names.h"
+#include "common/machines/sasl/kerberos_names.h"
 
 #include <doctest/doctest.h>
 

@@ -1,12 +1,12 @@
-#include "machines/sasl/ldap.h"
+#include "common/machines/sasl/ldap.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "machines/sasl/ldap_settings.h"
-#include "machines/sasl/plain.h"
+#include "common/machines/sasl/ldap_settings.h"
+#include "common/machines/sasl/plain.h"
 
 namespace highwater::sasl {
 

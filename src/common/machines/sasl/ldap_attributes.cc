@@ -1,8 +1,8 @@
-#include "machines/sasl/ldap_attributes.h"
+#include "common/machines/sasl/ldap_attributes.h"
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "machines/sasl/ldap_settings.h"
+#include "common/machines/sasl/ldap_settings.h"
 
 namespace highwater::sasl {
 

@@ -1,15 +1,15 @@
-#include "machines/sasl/ldap_settings.h"
+#include "common/machines/sasl/ldap_settings.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <charconv>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "machines/sasl/mechanism.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/machines/sasl/mechanism.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "foundation/regex/regex.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/regex/regex.h"
 
 namespace highwater::sasl {
 

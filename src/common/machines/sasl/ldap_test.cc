@@ -1,8 +1,8 @@
-#include "machines/sasl/ldap.h"
+#include "common/machines/sasl/ldap.h"
 
 #include <doctest/doctest.h>
 
-#include "machines/sasl/ldap_attributes.h"
+#include "common/machines/sasl/ldap_attributes.h"
 
 namespace highwater::sasl {
 namespace {

@@ -1,9 +1,9 @@
-#include "machines/sasl/mechanism.h"
+#include "common/machines/sasl/mechanism.h"
 
 #include <algorithm>
 #include <array>
 
-#include "machines/sasl/text.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::sasl {
 

@@ -1,11 +1,11 @@
 // The SASL messages of both sides, tokens and key sets. No input logs in, since the fuzzer lacks the secrets.
-#include "foundation/base/check.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/jwt.h"
-#include "machines/sasl/oauthbearer.h"
-#include "machines/sasl/plain.h"
-#include "machines/sasl/scram.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/jwt.h"
+#include "common/machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/plain.h"
+#include "common/machines/sasl/scram.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,9 +1,9 @@
-#include "machines/sasl/oauthbearer.h"
+#include "common/machines/sasl/oauthbearer.h"
 
 #include <algorithm>
 
-#include "machines/sasl/scram.h"
-#include "machines/sasl/text.h"
+#include "common/machines/sasl/scram.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 

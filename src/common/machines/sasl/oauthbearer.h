@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/properties.h"
-#include "machines/sasl/mechanism.h"
+#include "common/foundation/base/properties.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::sasl {
 

@@ -1,8 +1,8 @@
-#include "machines/sasl/plain.h"
+#include "common/machines/sasl/plain.h"
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 

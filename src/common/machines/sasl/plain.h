@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "machines/sasl/jaas.h"
-#include "machines/sasl/mechanism.h"
+#include "common/machines/sasl/jaas.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::sasl {
 

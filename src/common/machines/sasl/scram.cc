@@ -1,13 +1,13 @@
-#include "machines/sasl/scram.h"
+#include "common/machines/sasl/scram.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "machines/sasl/text.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
 namespace {

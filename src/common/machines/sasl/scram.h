@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/crypto/scram.h"
-#include "machines/sasl/mechanism.h"
+#include "common/foundation/crypto/scram.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::sasl {
 

@@ -1,8 +1,8 @@
-#include "machines/sasl/scram.h"
+#include "common/machines/sasl/scram.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::sasl {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "machines/sasl/mechanism.h"
+#include "common/machines/sasl/mechanism.h"
 
 namespace highwater::sasl {
 

@@ -1,4 +1,4 @@
-#include "machines/sasl/session.h"
+#include "common/machines/sasl/session.h"
 
 #include <doctest/doctest.h>
 

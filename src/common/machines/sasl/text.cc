@@ -1,6 +1,6 @@
-#include "machines/sasl/text.h"
+#include "common/machines/sasl/text.h"
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::sasl {
 

@@ -1,12 +1,12 @@
-#include "machines/supervisor/supervisor.h"
+#include "common/machines/supervisor/supervisor.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/backoff.h"
-#include "foundation/base/check.h"
+#include "common/foundation/base/backoff.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::supervisor {
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/random.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::supervisor {
 

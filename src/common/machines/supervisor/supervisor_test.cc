@@ -1,4 +1,4 @@
-#include "machines/supervisor/supervisor.h"
+#include "common/machines/supervisor/supervisor.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "program/daemon/crash_report.h"
+#include "common/program/daemon/crash_report.h"
 
 #include <absl/debugging/symbolize.h>
 #include <dlfcn.h>
@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "program/daemon/version.h"
+#include "common/program/daemon/version.h"
 
 namespace highwater::program {
 namespace {

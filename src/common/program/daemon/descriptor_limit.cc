@@ -1,4 +1,4 @@
-#include "program/daemon/descriptor_limit.h"
+#include "common/program/daemon/descriptor_limit.h"
 
 #include <sys/resource.h>
 

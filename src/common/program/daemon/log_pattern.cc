@@ -1,4 +1,4 @@
-#include "program/daemon/log_pattern.h"
+#include "common/program/daemon/log_pattern.h"
 
 #include <fmt/format.h>
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/log.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::program {
 

@@ -1,4 +1,4 @@
-#include "program/daemon/log_writer.h"
+#include "common/program/daemon/log_writer.h"
 
 #include <time.h>
 #include <unistd.h>

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/log.h"
-#include "program/daemon/log_pattern.h"
+#include "common/foundation/base/log.h"
+#include "common/program/daemon/log_pattern.h"
 
 namespace highwater::program {
 

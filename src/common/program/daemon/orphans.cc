@@ -1,4 +1,4 @@
-#include "program/daemon/orphans.h"
+#include "common/program/daemon/orphans.h"
 
 #include <pthread.h>
 #include <sys/timerfd.h>
@@ -12,7 +12,7 @@
 #include <system_error>
 #include <thread>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::program {
 namespace {

@@ -1,4 +1,4 @@
-#include "program/daemon/signals.h"
+#include "common/program/daemon/signals.h"
 
 #include <signal.h>
 #include <unistd.h>

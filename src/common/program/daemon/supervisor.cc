@@ -1,4 +1,4 @@
-#include "program/daemon/supervisor.h"
+#include "common/program/daemon/supervisor.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::program {
 

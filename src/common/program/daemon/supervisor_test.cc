@@ -1,4 +1,4 @@
-#include "program/daemon/supervisor.h"
+#include "common/program/daemon/supervisor.h"
 
 #include <doctest/doctest.h>
 #include <stdlib.h>

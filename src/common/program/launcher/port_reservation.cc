@@ -1,11 +1,11 @@
-#include "program/launcher/port_reservation.h"
+#include "common/program/launcher/port_reservation.h"
 
 #include <fmt/core.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "io/linux/addresses.h"
+#include "common/io/linux/addresses.h"
 
 namespace highwater::program {
 

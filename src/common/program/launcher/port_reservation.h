@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "io/linux/descriptor.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::program {
 

@@ -1,4 +1,4 @@
-#include "program/launcher/service_verbs.h"
+#include "common/program/launcher/service_verbs.h"
 
 #include <unistd.h>
 
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/system_files.h"
+#include "common/foundation/base/system_files.h"
 
 namespace highwater::program {
 

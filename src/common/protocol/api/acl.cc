@@ -1,4 +1,4 @@
-#include "protocol/api/acl.h"
+#include "common/protocol/api/acl.h"
 
 #include <array>
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "protocol/api/api_key.h"
+#include "common/protocol/api/api_key.h"
 
 namespace highwater::api {
 

@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "protocol/api/api_table.h"
-#include "protocol/api/error_code.h"
-#include "protocol/api/versions.h"
+#include "common/protocol/api/api_table.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/versions.h"
 
 namespace highwater::api {
 namespace {

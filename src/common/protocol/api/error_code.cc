@@ -1,4 +1,4 @@
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 #include <cstddef>
 #include <iterator>

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/api/error_code.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::api {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "protocol/api/internal_topics.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::api {
 

@@ -1,6 +1,6 @@
-#include "protocol/api/versions.h"
+#include "common/protocol/api/versions.h"
 
-#include "protocol/api/api_table.h"
+#include "common/protocol/api/api_table.h"
 
 namespace highwater::api {
 namespace {

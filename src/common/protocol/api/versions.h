@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "protocol/api/api_key.h"
+#include "common/protocol/api/api_key.h"
 
 namespace highwater::api {
 

@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "protocol/messages/alter_user_scram_credentials_request.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/metadata_request.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/request_header.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/alter_user_scram_credentials_request.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/metadata_request.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/request_header.h"
 
 namespace highwater::messages {
 namespace {

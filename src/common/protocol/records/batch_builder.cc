@@ -1,12 +1,12 @@
-#include "protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_builder.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "protocol/records/batch_header.h"
-#include "protocol/records/codecs.h"
-#include "protocol/records/varint.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 namespace {

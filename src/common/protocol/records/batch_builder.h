@@ -8,11 +8,11 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/compress/compressor.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::records {
 

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <optional>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_rewrite.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/batch_validation.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_rewrite.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_validation.h"
+#include "common/protocol/records/record_reader.h"
 #include "tests/fuzz/peak_memory.h"
 #include "tests/fuzz/target.h"
 

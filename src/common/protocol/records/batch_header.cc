@@ -1,8 +1,8 @@
-#include "protocol/records/batch_header.h"
+#include "common/protocol/records/batch_header.h"
 
-#include "foundation/base/check.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::records {
 namespace {

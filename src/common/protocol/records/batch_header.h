@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "protocol/records/batch_builder.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::records {
 

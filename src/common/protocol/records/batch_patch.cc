@@ -1,6 +1,6 @@
-#include "protocol/records/batch_patch.h"
+#include "common/protocol/records/batch_patch.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::records {
 

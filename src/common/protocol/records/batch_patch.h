@@ -1,9 +1,9 @@
 // What may be changed in a batch that is already bytes. The range is one whole magic-2 batch; the caller owns it alone.
 #pragma once
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::records {
 

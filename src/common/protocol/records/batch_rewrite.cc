@@ -1,9 +1,9 @@
-#include "protocol/records/batch_rewrite.h"
+#include "common/protocol/records/batch_rewrite.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::records {
 namespace {

@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_validation.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record_reader.h"
-#include "protocol/records/reject_reason.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_validation.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record_reader.h"
+#include "common/protocol/records/reject_reason.h"
 
 namespace highwater::records {
 

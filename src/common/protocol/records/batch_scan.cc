@@ -1,4 +1,4 @@
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 #include <fmt/core.h>
 

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::records {
 

@@ -1,13 +1,13 @@
-#include "protocol/records/batch_validation.h"
+#include "common/protocol/records/batch_validation.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_scan.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::records {
 namespace {

@@ -17,14 +17,14 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/time.h"
-#include "foundation/compress/compressor.h"
-#include "protocol/records/append_origin.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record_scan.h"
-#include "protocol/records/reject_reason.h"
-#include "protocol/records/schema_collector.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/protocol/records/append_origin.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record_scan.h"
+#include "common/protocol/records/reject_reason.h"
+#include "common/protocol/records/schema_collector.h"
 
 namespace highwater::records {
 

@@ -1,15 +1,15 @@
 // Rules that need bulk or cannot be asked of Apache's classes; golden_test.cc has the rest.
-#include "protocol/records/batch_validation.h"
+#include "common/protocol/records/batch_validation.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/batch_rewrite.h"
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/batch_rewrite.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::records {
 namespace {

@@ -1,6 +1,6 @@
-#include "protocol/records/batch_view.h"
+#include "common/protocol/records/batch_view.h"
 
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::records {
 

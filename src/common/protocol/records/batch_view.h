@@ -12,10 +12,10 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/check.h"
-#include "foundation/base/ids.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::records {
 

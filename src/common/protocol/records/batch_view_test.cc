@@ -1,12 +1,12 @@
-#include "protocol/records/batch_view.h"
+#include "common/protocol/records/batch_view.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::records {
 namespace {

@@ -1,9 +1,9 @@
 // From the codec bits of a batch to the codecs of foundation/compress.
 #pragma once
 
-#include "foundation/base/check.h"
-#include "foundation/compress/codec.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/codec.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::records {
 

@@ -1,6 +1,6 @@
-#include "protocol/records/control_records.h"
+#include "common/protocol/records/control_records.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::records {
 namespace {

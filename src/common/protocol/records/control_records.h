@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "protocol/records/batch_builder.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::records {
 

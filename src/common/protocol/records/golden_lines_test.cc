@@ -1,4 +1,4 @@
-#include "protocol/records/golden_lines.h"
+#include "common/protocol/records/golden_lines.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,5 +1,5 @@
 // Apache's own builders and validators against ours, from golden/log/record_batches.txt (made by
-// tests/golden/RecordVectors.java).
+// tests/common/golden/RecordVectors.java).
 #include <doctest/doctest.h>
 
 #include <charconv>
@@ -8,14 +8,14 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/batch_rewrite.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/batch_validation.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/golden_lines.h"
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/batch_rewrite.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_validation.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/golden_lines.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::records {
 namespace {

@@ -1,13 +1,13 @@
-#include "protocol/records/growing_batch.h"
+#include "common/protocol/records/growing_batch.h"
 
 #include <algorithm>
 #include <cstring>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "protocol/records/batch_header.h"
-#include "protocol/records/codecs.h"
-#include "protocol/records/varint.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/slice.h"
-#include "protocol/records/batch_builder.h"
+#include "common/foundation/base/slice.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::records {
 

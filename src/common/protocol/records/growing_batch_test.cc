@@ -1,11 +1,11 @@
-#include "protocol/records/growing_batch.h"
+#include "common/protocol/records/growing_batch.h"
 
 #include <doctest/doctest.h>
 
 #include <array>
 #include <string>
 
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::records {
 namespace {

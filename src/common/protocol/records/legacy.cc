@@ -1,14 +1,14 @@
-#include "protocol/records/legacy.h"
+#include "common/protocol/records/legacy.h"
 
 #include <xxhash.h>
 #include <zlib.h>
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/decompressor.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/codecs.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/decompressor.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/codecs.h"
 
 namespace highwater::records {
 namespace {

@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::records {
 

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
-#include "foundation/base/check.h"
-#include "foundation/compress/compressor.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/codecs.h"
-#include "protocol/records/legacy.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/legacy.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,5 +1,5 @@
 // Message sets of magic 0 and 1 that Apache's classes built (golden/log/record_batches.txt), and damaged ones.
-#include "protocol/records/legacy.h"
+#include "common/protocol/records/legacy.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/golden_lines.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/golden_lines.h"
 
 namespace highwater::records {
 namespace {

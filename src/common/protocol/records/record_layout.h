@@ -9,10 +9,10 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record.h"
-#include "protocol/records/varint.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 

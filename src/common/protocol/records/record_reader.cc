@@ -1,11 +1,11 @@
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/record_reader.h"
 
 #include <algorithm>
 #include <cstring>
 
-#include "protocol/records/codecs.h"
-#include "protocol/records/record_layout.h"
-#include "protocol/records/varint.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/record_layout.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 namespace {

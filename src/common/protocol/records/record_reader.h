@@ -10,11 +10,11 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/compress/decompressor.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/compress/decompressor.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::records {
 

@@ -1,15 +1,15 @@
-#include "protocol/records/record_reader.h"
+#include "common/protocol/records/record_reader.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/record_scan.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/record_scan.h"
 
 namespace highwater::records {
 namespace {

@@ -1,13 +1,13 @@
-#include "protocol/records/record_scan.h"
+#include "common/protocol/records/record_scan.h"
 
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "protocol/records/codecs.h"
-#include "protocol/records/record_layout.h"
-#include "protocol/records/varint.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/record_layout.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 namespace {

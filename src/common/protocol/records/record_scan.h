@@ -9,11 +9,11 @@
 #include <memory>
 #include <optional>
 
-#include "foundation/base/bytes.h"
-#include "foundation/compress/decompressor.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record_reader.h"
-#include "protocol/records/schema_id.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/compress/decompressor.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record_reader.h"
+#include "common/protocol/records/schema_id.h"
 
 namespace highwater::records {
 

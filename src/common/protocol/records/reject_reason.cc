@@ -1,6 +1,6 @@
-#include "protocol/records/reject_reason.h"
+#include "common/protocol/records/reject_reason.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::records {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "protocol/api/error_code.h"
-#include "protocol/records/record_reader.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::records {
 

@@ -1,4 +1,4 @@
-#include "protocol/records/schema_collector.h"
+#include "common/protocol/records/schema_collector.h"
 
 #include <fmt/core.h>
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/records/schema_id.h"
+#include "common/protocol/records/schema_id.h"
 
 namespace highwater::records {
 

@@ -1,4 +1,4 @@
-#include "protocol/records/schema_collector.h"
+#include "common/protocol/records/schema_collector.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_validation.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_validation.h"
 
 namespace highwater::records {
 namespace {

@@ -1,4 +1,4 @@
-#include "protocol/records/schema_id.h"
+#include "common/protocol/records/schema_id.h"
 
 #include <fmt/core.h>
 

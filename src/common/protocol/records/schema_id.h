@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "protocol/records/big_endian.h"
-#include "protocol/records/record.h"
+#include "common/foundation/base/bytes.h"
+#include "common/protocol/records/big_endian.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::records {
 

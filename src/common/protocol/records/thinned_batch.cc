@@ -1,13 +1,13 @@
-#include "protocol/records/thinned_batch.h"
+#include "common/protocol/records/thinned_batch.h"
 
 #include <algorithm>
 #include <cstring>
 
-#include "foundation/base/check.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_patch.h"
-#include "protocol/records/codecs.h"
-#include "protocol/records/varint.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_patch.h"
+#include "common/protocol/records/codecs.h"
+#include "common/protocol/records/varint.h"
 
 namespace highwater::records {
 namespace {

@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/compress/compressor.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/record.h"
+#include "common/foundation/compress/compressor.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/record.h"
 
 namespace highwater::records {
 

@@ -1,8 +1,8 @@
-#include "services/connectors/capture/envelope.h"
+#include "connect/connectors/capture/envelope.h"
 
 #include <chrono>
 
-#include "services/connectors/capture/semantic_types.h"
+#include "connect/connectors/capture/semantic_types.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -1,8 +1,8 @@
-#include "services/connectors/capture/keys.h"
+#include "connect/connectors/capture/keys.h"
 
 #include <algorithm>
 
-#include "services/connectors/capture/options.h"
+#include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -1,6 +1,6 @@
-#include "services/connectors/capture/metadata_records.h"
+#include "connect/connectors/capture/metadata_records.h"
 
-#include "services/connectors/capture/envelope.h"
+#include "connect/connectors/capture/envelope.h"
 
 namespace highwater::connect::capture {
 namespace {

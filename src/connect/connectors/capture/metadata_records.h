@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/capture/options.h"
+#include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/capture/options.h"
+#include "connect/connectors/capture/options.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <cctype>
 #include <ranges>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::capture {
 namespace {

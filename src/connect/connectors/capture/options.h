@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/connector.h"
-#include "services/connectors/capture/semantic_types.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/api/connector.h"
+#include "connect/connectors/capture/semantic_types.h"
 
 namespace highwater::connect::capture {
 

@@ -1,8 +1,8 @@
-#include "services/connectors/capture/semantic_types.h"
+#include "connect/connectors/capture/semantic_types.h"
 
 #include <cctype>
 
-#include "foundation/crypto/base64.h"
+#include "common/foundation/crypto/base64.h"
 
 namespace highwater::connect::capture {
 

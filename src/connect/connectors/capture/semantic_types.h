@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::capture {
 

@@ -1,8 +1,8 @@
-#include "services/connectors/capture/signal_topic.h"
+#include "connect/connectors/capture/signal_topic.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 #include <vector>
 
-#include "services/connectors/capture/options.h"
-#include "services/connectors/capture/signals.h"
+#include "connect/connectors/capture/options.h"
+#include "connect/connectors/capture/signals.h"
 
 namespace highwater::connect::capture {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/capture/signals.h"
+#include "connect/connectors/capture/signals.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "services/connectors/capture/options.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
+#include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/json/json.h"
-#include "services/connectors/capture/table.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/capture/table.h"
 
 namespace highwater::connect::capture {
 

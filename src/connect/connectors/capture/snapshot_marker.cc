@@ -1,8 +1,8 @@
-#include "services/connectors/capture/snapshot_marker.h"
+#include "connect/connectors/capture/snapshot_marker.h"
 
 #include <utility>
 
-#include "services/connectors/capture/envelope.h"
+#include "connect/connectors/capture/envelope.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/record.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::capture {
 

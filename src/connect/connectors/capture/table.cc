@@ -1,4 +1,4 @@
-#include "services/connectors/capture/table.h"
+#include "connect/connectors/capture/table.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::capture {
 namespace {

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connectors/capture/envelope.h"
-#include "services/connectors/capture/options.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/capture/envelope.h"
+#include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 

@@ -6,14 +6,14 @@
 #include <array>
 #include <cerrno>
 
-#include "foundation/base/nearest_word.h"
-#include "foundation/base/saved_text.h"
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connectors/datagen/generator.h"
-#include "services/connectors/datagen/quickstarts.h"
-#include "services/connectors/datagen/source.h"
-#include "services/connectors/file/file_tasks.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "connect/connectors/datagen/generator.h"
+#include "connect/connectors/datagen/quickstarts.h"
+#include "connect/connectors/datagen/source.h"
+#include "connect/connectors/files/local/file_tasks.h"
 
 namespace highwater::connect {
 namespace datagen {

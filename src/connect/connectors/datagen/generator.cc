@@ -1,11 +1,11 @@
-#include "services/connectors/datagen/generator.h"
+#include "connect/connectors/datagen/generator.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <cmath>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/avro/binary.h"
 
 namespace highwater::connect::datagen {

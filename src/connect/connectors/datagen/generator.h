@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/datagen/rule.h"
+#include "connect/connectors/datagen/rule.h"
 
 namespace highwater::connect::datagen {
 

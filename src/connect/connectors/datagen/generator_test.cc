@@ -1,12 +1,12 @@
-#include "services/connectors/datagen/generator.h"
+#include "connect/connectors/datagen/generator.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
 #include <set>
 
-#include "foundation/regex/regex.h"
-#include "services/connectors/datagen/quickstarts.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/connectors/datagen/quickstarts.h"
 
 namespace highwater::connect::datagen {
 namespace {

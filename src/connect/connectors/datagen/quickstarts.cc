@@ -1,4 +1,4 @@
-#include "services/connectors/datagen/quickstarts.h"
+#include "connect/connectors/datagen/quickstarts.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <initializer_list>
 #include <utility>
 
-#include "foundation/json/json.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::datagen {
 namespace {

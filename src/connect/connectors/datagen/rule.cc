@@ -1,4 +1,4 @@
-#include "services/connectors/datagen/rule.h"
+#include "connect/connectors/datagen/rule.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include <deque>
 #include <limits>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 #include "serde/avro/defaults.h"
 
 namespace highwater::connect::datagen {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "connect/connectors/datagen/text_pattern.h"
 #include "serde/avro/schema.h"
-#include "services/connectors/datagen/text_pattern.h"
 
 namespace highwater::connect::datagen {
 

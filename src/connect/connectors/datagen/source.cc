@@ -1,4 +1,4 @@
-#include "services/connectors/datagen/source.h"
+#include "connect/connectors/datagen/source.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <chrono>
 #include <random>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/datagen/generator.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/datagen/generator.h"
 
 namespace highwater::connect::datagen {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::datagen {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/datagen/text_pattern.h"
+#include "connect/connectors/datagen/text_pattern.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <cctype>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::datagen {
 namespace {

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/random.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::connect::datagen {
 

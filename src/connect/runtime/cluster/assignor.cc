@@ -1,4 +1,4 @@
-#include "services/connect/cluster/assignor.h"
+#include "connect/runtime/cluster/assignor.h"
 
 #include <algorithm>
 #include <vector>

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "services/connect/storage/job.h"
+#include "connect/runtime/storage/job.h"
 
 namespace highwater::connect {
 

@@ -1,11 +1,11 @@
-#include "services/connect/cluster/assignor.h"
+#include "connect/runtime/cluster/assignor.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connect/cluster/config_writer.h"
+#include "connect/runtime/cluster/config_writer.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/and_then.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/tasks/source_offsets.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/and_then.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/tasks/source_offsets.h"
 
 namespace highwater::connect {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 

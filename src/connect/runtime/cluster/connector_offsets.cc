@@ -1,15 +1,15 @@
-#include "services/connect/cluster/connector_offsets.h"
+#include "connect/runtime/cluster/connector_offsets.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <type_traits>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
-#include "services/connect/tasks/sink_positions.h"
-#include "services/connect/tasks/source_offsets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
+#include "connect/runtime/tasks/sink_positions.h"
+#include "connect/runtime/tasks/source_offsets.h"
 
 namespace highwater::connect {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/cluster/config_writer.h"
+#include "connect/runtime/cluster/config_writer.h"
 
 namespace highwater::connect {
 

@@ -1,8 +1,8 @@
-#include "services/connect/cluster/job_metrics.h"
+#include "connect/runtime/cluster/job_metrics.h"
 
 #include <functional>
 
-#include "http/message.h"
+#include "common/http/message.h"
 
 namespace highwater::connect {
 namespace {

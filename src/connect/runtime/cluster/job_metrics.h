@@ -1,8 +1,8 @@
 // The metrics of the connectors and tasks that run on a worker.
 #pragma once
 
-#include "foundation/metrics/text_writer.h"
-#include "services/connect/cluster/local_jobs.h"
+#include "common/foundation/metrics/text_writer.h"
+#include "connect/runtime/cluster/local_jobs.h"
 
 namespace highwater::connect {
 

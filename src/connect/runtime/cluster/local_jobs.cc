@@ -1,4 +1,4 @@
-#include "services/connect/cluster/local_jobs.h"
+#include "connect/runtime/cluster/local_jobs.h"
 
 #include <algorithm>
 #include <atomic>

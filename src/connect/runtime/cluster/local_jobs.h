@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/connect/cluster/membership.h"
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/cluster/membership.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 

@@ -1,4 +1,4 @@
-#include "services/connect/cluster/membership.h"
+#include "connect/runtime/cluster/membership.h"
 
 #include <fmt/core.h>
 
@@ -7,8 +7,8 @@
 #include <mutex>
 #include <optional>
 
-#include "protocol/api/error_code.h"
-#include "services/connect/cluster/assignor.h"
+#include "common/protocol/api/error_code.h"
+#include "connect/runtime/cluster/assignor.h"
 
 namespace highwater::connect {
 namespace {

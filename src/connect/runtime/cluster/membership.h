@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include "foundation/base/log.h"
-#include "services/connect/config/worker_config.h"
-#include "services/connect/storage/config_store.h"
+#include "common/foundation/base/log.h"
+#include "connect/runtime/config/worker_config.h"
+#include "connect/runtime/storage/config_store.h"
 
 namespace highwater::connect {
 

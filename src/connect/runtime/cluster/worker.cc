@@ -1,11 +1,11 @@
-#include "services/connect/cluster/worker.h"
+#include "connect/runtime/cluster/worker.h"
 
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect {
 namespace {

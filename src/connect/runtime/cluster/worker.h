@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/cluster/config_writer.h"
-#include "services/connect/cluster/local_jobs.h"
+#include "connect/runtime/cluster/config_writer.h"
+#include "connect/runtime/cluster/local_jobs.h"
 
 namespace highwater::connect {
 

@@ -1,4 +1,4 @@
-#include "services/connect/config/config_reader.h"
+#include "connect/runtime/config/config_reader.h"
 
 #include <fmt/core.h>
 
@@ -6,12 +6,12 @@
 #include <map>
 #include <set>
 
-#include "auth/bearer/bearer_login.h"
-#include "foundation/base/nearest_word.h"
-#include "http/message.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/config/providers.h"
-#include "services/frame/client_settings.h"
+#include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/http/message.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/config/providers.h"
+#include "service/host/client_settings.h"
 
 namespace highwater::connect {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/config/connector_config.h"
-#include "services/connect/config/unknown_keys.h"
+#include "connect/runtime/config/connector_config.h"
+#include "connect/runtime/config/unknown_keys.h"
 
 namespace highwater::connect {
 

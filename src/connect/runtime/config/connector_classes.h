@@ -1,10 +1,10 @@
-// The connectors that are built in: one folder each in services/connectors.
+// The connectors that are built in: one folder each in connect/connectors.
 #pragma once
 
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect {
 

@@ -1,13 +1,13 @@
-#include "services/connect/config/connector_config.h"
+#include "connect/runtime/config/connector_config.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "services/connect/api/kafka_source.h"
-#include "services/connect/config/config_reader.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/config/connector_keys.h"
+#include "connect/api/kafka_source.h"
+#include "connect/runtime/config/config_reader.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/config/connector_keys.h"
 
 namespace highwater::connect {
 namespace {

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/connector.h"
-#include "services/connect/config/worker_config.h"
-#include "services/connect/converters/converter.h"
-#include "services/connect/transforms/transform.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/api/connector.h"
+#include "connect/runtime/config/worker_config.h"
+#include "connect/runtime/converters/converter.h"
+#include "connect/runtime/transforms/transform.h"
 
 namespace highwater::connect {
 

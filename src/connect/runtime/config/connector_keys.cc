@@ -1,4 +1,4 @@
-#include "services/connect/config/connector_keys.h"
+#include "connect/runtime/config/connector_keys.h"
 
 namespace highwater::connect {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect {
 

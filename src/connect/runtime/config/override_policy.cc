@@ -1,14 +1,14 @@
-#include "services/connect/config/override_policy.h"
+#include "connect/runtime/config/override_policy.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "auth/providers/config_providers.h"
 #include "client/cluster/setting_keys.h"
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connect/api/config.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "services/frame/settings.h"
+#include "common/foundation/base/result.h"
+#include "service/host/settings.h"
 
 namespace highwater::connect {
 

@@ -1,9 +1,9 @@
-#include "services/connect/config/providers.h"
+#include "connect/runtime/config/providers.h"
 
 #include <cctype>
 #include <utility>
 
-#include "http/message.h"
+#include "common/http/message.h"
 
 namespace highwater::connect {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "auth/providers/config_providers.h"
-#include "services/connect/api/secrets.h"
+#include "common/auth/providers/config_providers.h"
+#include "connect/api/secrets.h"
 
 namespace highwater::connect {
 

@@ -1,4 +1,4 @@
-#include "services/connect/config/topic_sets.h"
+#include "connect/runtime/config/topic_sets.h"
 
 #include <cctype>
 #include <optional>

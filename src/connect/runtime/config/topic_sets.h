@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/config/connector_config.h"
+#include "connect/runtime/config/connector_config.h"
 
 namespace highwater::connect {
 

@@ -1,11 +1,11 @@
-#include "services/connect/config/topic_sets.h"
+#include "connect/runtime/config/topic_sets.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/connect/config/unknown_keys.h"
+#include "connect/runtime/config/unknown_keys.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/nearest_word.h"
-#include "http/message.h"
+#include "common/foundation/base/nearest_word.h"
+#include "common/http/message.h"
 
 namespace highwater::connect {
 namespace {

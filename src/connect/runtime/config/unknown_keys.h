@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/api/config.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 

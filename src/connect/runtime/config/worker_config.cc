@@ -1,11 +1,11 @@
-#include "services/connect/config/worker_config.h"
+#include "connect/runtime/config/worker_config.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/whole_number.h"
-#include "http/url.h"
-#include "services/connect/api/config.h"
-#include "services/connect/config/worker_host.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/url.h"
+#include "connect/api/config.h"
+#include "connect/runtime/config/worker_host.h"
 
 namespace highwater::connect {
 namespace {

@@ -5,12 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "auth/providers/config_providers.h"
-#include "services/connect/api/allowed_paths.h"
-#include "services/connect/api/secrets.h"
-#include "services/connect/config/override_policy.h"
-#include "services/frame/service.h"
-#include "services/topic_log/topic_log.h"
+#include "common/auth/providers/config_providers.h"
+#include "connect/api/allowed_paths.h"
+#include "connect/api/secrets.h"
+#include "connect/runtime/config/override_policy.h"
+#include "service/host/service.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::connect {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/config/worker_config.h"
+#include "connect/runtime/config/worker_config.h"
 
 namespace highwater::connect {
 

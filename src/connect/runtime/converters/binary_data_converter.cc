@@ -2,7 +2,7 @@
 // second converter.
 #include <algorithm>
 
-#include "services/connect/converters/converter.h"
+#include "connect/runtime/converters/converter.h"
 
 namespace highwater::connect {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

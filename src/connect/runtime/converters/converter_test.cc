@@ -1,4 +1,4 @@
-#include "services/connect/converters/converter.h"
+#include "connect/runtime/converters/converter.h"
 
 #include <doctest/doctest.h>
 

@@ -1,13 +1,13 @@
-#include "services/connect/converters/envelope_schema.h"
+#include "connect/runtime/converters/envelope_schema.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/and_then.h"
 #include "serde/plain/avro_logical_type.h"
-#include "services/connect/api/and_then.h"
 
 namespace highwater::connect {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <highwater/serde/codec.h>
 
-#include "foundation/json/json.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

@@ -2,9 +2,9 @@
 #include <map>
 #include <unordered_map>
 
-#include "services/connect/api/and_then.h"
-#include "services/connect/converters/converter.h"
-#include "services/connect/converters/envelope_schema.h"
+#include "connect/api/and_then.h"
+#include "connect/runtime/converters/converter.h"
+#include "connect/runtime/converters/envelope_schema.h"
 
 namespace highwater::connect {
 namespace {

@@ -2,9 +2,9 @@
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
 
-#include "foundation/base/utf8.h"
-#include "services/connect/api/value_text.h"
-#include "services/connect/converters/converter.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/api/value_text.h"
+#include "connect/runtime/converters/converter.h"
 
 namespace highwater::connect {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "services/connect/converters/converter.h"
+#include "connect/runtime/converters/converter.h"
 
 namespace highwater::connect {
 namespace {

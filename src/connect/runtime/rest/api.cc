@@ -1,10 +1,10 @@
-#include "services/connect/rest/api.h"
+#include "connect/runtime/rest/api.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "http/server/json_body.h"
-#include "services/connect/config/connector_classes.h"
+#include "common/foundation/base/try.h"
+#include "common/http/server/json_body.h"
+#include "connect/runtime/config/connector_classes.h"
 
 namespace highwater::connect {
 namespace {

@@ -6,12 +6,12 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/cluster/worker.h"
-#include "services/connect/rest/log_control.h"
-#include "services/connect/rest/owners.h"
-#include "services/connect/rest/rights.h"
-#include "services/connect/rest/verifications.h"
-#include "services/frame/service.h"
+#include "connect/runtime/cluster/worker.h"
+#include "connect/runtime/rest/log_control.h"
+#include "connect/runtime/rest/owners.h"
+#include "connect/runtime/rest/rights.h"
+#include "connect/runtime/rest/verifications.h"
+#include "service/host/service.h"
 
 namespace highwater::connect {
 

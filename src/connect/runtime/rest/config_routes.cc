@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/connect/rest/api.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,6 +1,6 @@
-#include "services/connect/rest/log_control.h"
+#include "connect/runtime/rest/log_control.h"
 
-#include "services/connect/storage/job.h"
+#include "connect/runtime/storage/job.h"
 
 namespace highwater::connect {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/log_levels.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/log_levels.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect {
 

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connect/cluster/connector_offsets.h"
-#include "services/connect/rest/api.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/cluster/connector_offsets.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,14 +1,14 @@
-#include "services/connect/rest/owners.h"
+#include "connect/runtime/rest/owners.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/config/topic_sets.h"
-#include "services/connect/rest/rights.h"
-#include "services/frame/cluster_user.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/runtime/config/topic_sets.h"
+#include "connect/runtime/rest/rights.h"
+#include "service/host/cluster_user.h"
 
 namespace highwater::connect {
 namespace {

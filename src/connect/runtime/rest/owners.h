@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/cluster/worker.h"
-#include "services/frame/owner_rights.h"
+#include "connect/runtime/cluster/worker.h"
+#include "service/host/owner_rights.h"
 
 namespace highwater::connect {
 

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/config/connector_keys.h"
-#include "services/connect/rest/api.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/config/connector_keys.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,9 +1,9 @@
-#include "services/connect/rest/rights.h"
+#include "connect/runtime/rest/rights.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "services/frame/cluster_user.h"
+#include "common/foundation/base/try.h"
+#include "service/host/cluster_user.h"
 
 namespace highwater::connect {
 namespace {

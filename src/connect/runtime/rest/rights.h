@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "services/connect/cluster/config_writer.h"
-#include "services/frame/user.h"
+#include "connect/runtime/cluster/config_writer.h"
+#include "service/host/user.h"
 
 namespace highwater::connect {
 

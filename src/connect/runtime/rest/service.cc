@@ -6,10 +6,10 @@
 #include <system_error>
 #include <utility>
 
-#include "program/text_file.h"
-#include "services/connect/api/connector_file.h"
-#include "services/connect/cluster/job_metrics.h"
-#include "services/connect/rest/api.h"
+#include "common/program/text_file.h"
+#include "connect/api/connector_file.h"
+#include "connect/runtime/cluster/job_metrics.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

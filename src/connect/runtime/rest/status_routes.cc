@@ -1,9 +1,9 @@
 // Shows the state of connectors and tasks, and pauses, resumes, stops and restarts them.
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/rest/api.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connect/rest/verifications.h"
+#include "connect/runtime/rest/verifications.h"
 
 #include <fmt/core.h>
 

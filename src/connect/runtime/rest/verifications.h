@@ -7,8 +7,8 @@
 #include <mutex>
 #include <string>
 
-#include "services/connect/cluster/config_writer.h"
-#include "services/connect/verify/verification.h"
+#include "connect/runtime/cluster/config_writer.h"
+#include "connect/verify/verification.h"
 
 namespace highwater::connect {
 

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/rest/api.h"
-#include "services/connect/rest/verifications.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/rest/api.h"
+#include "connect/runtime/rest/verifications.h"
 
 namespace highwater::connect {
 namespace {

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cctype>
 
-#include "foundation/base/try.h"
-#include "services/connect/rest/api.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
 namespace {

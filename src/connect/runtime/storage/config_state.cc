@@ -1,4 +1,4 @@
-#include "services/connect/storage/config_state.h"
+#include "connect/runtime/storage/config_state.h"
 
 #include <algorithm>
 #include <ranges>

@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "foundation/json/json.h"
-#include "services/connect/storage/job.h"
-#include "services/connect/storage/state_log.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/json/json.h"
+#include "connect/runtime/storage/job.h"
+#include "connect/runtime/storage/state_log.h"
 
 namespace highwater::connect {
 

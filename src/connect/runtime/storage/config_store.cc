@@ -1,6 +1,6 @@
-#include "services/connect/storage/config_store.h"
+#include "connect/runtime/storage/config_store.h"
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "services/connect/storage/config_state.h"
+#include "connect/runtime/storage/config_state.h"
 
 namespace highwater::connect {
 

@@ -1,8 +1,8 @@
-#include "services/connect/storage/job.h"
+#include "connect/runtime/storage/job.h"
 
 #include <chrono>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect {
 

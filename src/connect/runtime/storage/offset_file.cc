@@ -1,4 +1,4 @@
-#include "services/connect/storage/offset_file.h"
+#include "connect/runtime/storage/offset_file.h"
 
 #include <cstdint>
 #include <optional>

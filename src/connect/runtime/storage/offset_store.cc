@@ -1,4 +1,4 @@
-#include "services/connect/storage/offset_store.h"
+#include "connect/runtime/storage/offset_store.h"
 
 #include <algorithm>
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/connect/api/connector.h"
-#include "services/connect/storage/state_log.h"
+#include "connect/api/connector.h"
+#include "connect/runtime/storage/state_log.h"
 
 namespace highwater::connect {
 

@@ -1,4 +1,4 @@
-#include "services/connect/storage/state_log.h"
+#include "connect/runtime/storage/state_log.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -13,10 +13,10 @@
 #include <mutex>
 #include <system_error>
 
-#include "foundation/base/try.h"
-#include "io/linux/paths.h"
-#include "services/connect/storage/offset_file.h"
-#include "services/topic_log/stray_records.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/paths.h"
+#include "connect/runtime/storage/offset_file.h"
+#include "service/topic_log/stray_records.h"
 
 namespace highwater::connect {
 namespace {

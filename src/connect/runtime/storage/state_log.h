@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "services/topic_log/topic_log.h"
+#include "common/foundation/base/result.h"
+#include "service/topic_log/topic_log.h"
 
 namespace highwater::connect {
 

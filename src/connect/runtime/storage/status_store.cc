@@ -1,4 +1,4 @@
-#include "services/connect/storage/status_store.h"
+#include "connect/runtime/storage/status_store.h"
 
 #include <algorithm>
 #include <vector>

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/connect/storage/job.h"
-#include "services/connect/storage/state_log.h"
+#include "common/foundation/json/json.h"
+#include "connect/runtime/storage/job.h"
+#include "connect/runtime/storage/state_log.h"
 
 namespace highwater::connect {
 

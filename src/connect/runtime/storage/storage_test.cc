@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
-#include "services/connect/storage/config_state.h"
-#include "services/connect/storage/offset_file.h"
-#include "services/connect/storage/offset_store.h"
+#include "common/foundation/base/random.h"
+#include "connect/runtime/storage/config_state.h"
+#include "connect/runtime/storage/offset_file.h"
+#include "connect/runtime/storage/offset_store.h"
 
 namespace highwater::connect {
 namespace {

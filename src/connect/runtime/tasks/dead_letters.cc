@@ -1,9 +1,9 @@
-#include "services/connect/tasks/dead_letters.h"
+#include "connect/runtime/tasks/dead_letters.h"
 
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect {
 namespace {

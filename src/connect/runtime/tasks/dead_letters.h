@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 

@@ -1,8 +1,8 @@
-#include "services/connect/tasks/member_remover.h"
+#include "connect/runtime/tasks/member_remover.h"
 
 #include <utility>
 
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 namespace {

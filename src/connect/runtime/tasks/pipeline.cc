@@ -1,8 +1,8 @@
-#include "services/connect/tasks/pipeline.h"
+#include "connect/runtime/tasks/pipeline.h"
 
 #include <fmt/core.h>
 
-#include "http/message.h"
+#include "common/http/message.h"
 
 namespace highwater::connect {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/config/connector_config.h"
+#include "connect/runtime/config/connector_config.h"
 
 namespace highwater::connect {
 

@@ -1,14 +1,14 @@
-#include "services/connect/tasks/sink_positions.h"
+#include "connect/runtime/tasks/sink_positions.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connect/api/table_sink.h"
-#include "services/connect/tasks/task_runner.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "connect/api/table_sink.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/config/connector_config.h"
-#include "services/connect/storage/offset_store.h"
+#include "connect/runtime/config/connector_config.h"
+#include "connect/runtime/storage/offset_store.h"
 
 namespace highwater::connect {
 

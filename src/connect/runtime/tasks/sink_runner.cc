@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/table_sink.h"
-#include "services/connect/tasks/dead_letters.h"
-#include "services/connect/tasks/sink_positions.h"
-#include "services/connect/tasks/task_runner.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/table_sink.h"
+#include "connect/runtime/tasks/dead_letters.h"
+#include "connect/runtime/tasks/sink_positions.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/connect/tasks/socket_watcher.h"
+#include "connect/runtime/tasks/socket_watcher.h"
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 
 #include <utility>
 
-#include "io/linux/start_thread.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::connect {
 namespace {

@@ -7,7 +7,7 @@
 #include <map>
 #include <mutex>
 
-#include "io/linux/descriptor.h"
+#include "common/io/linux/descriptor.h"
 
 namespace highwater::connect {
 

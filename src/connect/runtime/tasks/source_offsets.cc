@@ -1,6 +1,6 @@
-#include "services/connect/tasks/source_offsets.h"
+#include "connect/runtime/tasks/source_offsets.h"
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 

@@ -7,14 +7,14 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/backoff.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
-#include "services/connect/api/kafka_source.h"
-#include "services/connect/api/value_text.h"
-#include "services/connect/tasks/source_offsets.h"
-#include "services/connect/tasks/task_runner.h"
+#include "common/foundation/base/backoff.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
+#include "connect/api/kafka_source.h"
+#include "connect/api/value_text.h"
+#include "connect/runtime/tasks/source_offsets.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
 namespace {

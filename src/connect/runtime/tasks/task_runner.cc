@@ -1,4 +1,4 @@
-#include "services/connect/tasks/task_runner.h"
+#include "connect/runtime/tasks/task_runner.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <exception>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "io/linux/clock.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/clock.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect {
 namespace {

@@ -13,15 +13,15 @@
 #include <string>
 #include <string_view>
 
-#include "machines/supervisor/supervisor.h"
-#include "services/connect/api/task_report.h"
-#include "services/connect/config/connector_config.h"
-#include "services/connect/storage/config_store.h"
-#include "services/connect/storage/offset_store.h"
-#include "services/connect/storage/status_store.h"
-#include "services/connect/tasks/member_remover.h"
-#include "services/connect/tasks/pipeline.h"
-#include "services/connect/tasks/socket_watcher.h"
+#include "common/machines/supervisor/supervisor.h"
+#include "connect/api/task_report.h"
+#include "connect/runtime/config/connector_config.h"
+#include "connect/runtime/storage/config_store.h"
+#include "connect/runtime/storage/offset_store.h"
+#include "connect/runtime/storage/status_store.h"
+#include "connect/runtime/tasks/member_remover.h"
+#include "connect/runtime/tasks/pipeline.h"
+#include "connect/runtime/tasks/socket_watcher.h"
 
 namespace highwater::connect {
 

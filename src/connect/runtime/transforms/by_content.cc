@@ -1,9 +1,9 @@
 // Confluent's Filter and ExtractTopic, which drop or route a record by what it contains.
 #include <optional>
 
-#include "foundation/base/try.h"
-#include "services/connect/transforms/fields.h"
-#include "services/connect/transforms/json_path.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/transforms/fields.h"
+#include "connect/runtime/transforms/json_path.h"
 
 namespace highwater::connect {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "services/connect/transforms/fields.h"
+#include "connect/runtime/transforms/fields.h"
 
 namespace highwater::connect {
 

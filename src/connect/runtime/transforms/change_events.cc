@@ -1,6 +1,6 @@
 // Debezium's transforms that rewrite a change event: ExtractNewRecordState and ReadToInsertEvent.
-#include "foundation/base/try.h"
-#include "services/connect/transforms/change_event.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/transforms/change_event.h"
 
 namespace highwater::connect {
 namespace {

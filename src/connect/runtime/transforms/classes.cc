@@ -1,10 +1,10 @@
 // The transforms that route and drop records, the predicates, and the tables of both.
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connect/transforms/fields.h"
-#include "services/connect/transforms/rewriter.h"
-#include "services/datetime/date_pattern.h"
+#include "common/foundation/base/try.h"
+#include "connect/runtime/transforms/fields.h"
+#include "connect/runtime/transforms/rewriter.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::connect {
 namespace {

@@ -8,12 +8,12 @@
 #include <limits>
 #include <map>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connect/api/value_text.h"
-#include "services/connect/transforms/fields.h"
-#include "services/datetime/calendar.h"
-#include "services/datetime/date_pattern.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/api/value_text.h"
+#include "connect/runtime/transforms/fields.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::connect {
 namespace {

@@ -2,9 +2,9 @@
 #include <array>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/change_headers.h"
-#include "services/connect/transforms/change_event.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/change_headers.h"
+#include "connect/runtime/transforms/change_event.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connect/transforms/fields.h"
+#include "connect/runtime/transforms/fields.h"
 
 #include <fmt/core.h>
 

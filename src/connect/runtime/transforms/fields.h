@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/transforms/transform.h"
+#include "connect/runtime/transforms/transform.h"
 
 namespace highwater::connect {
 

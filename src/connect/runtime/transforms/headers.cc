@@ -1,8 +1,8 @@
 // Transforms that add and remove headers.
 #include <algorithm>
 
-#include "services/connect/api/value_text.h"
-#include "services/connect/transforms/fields.h"
+#include "connect/api/value_text.h"
+#include "connect/runtime/transforms/fields.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/connect/transforms/json_expansion.h"
+#include "connect/runtime/transforms/json_expansion.h"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::connect {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/api/record.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

@@ -1,13 +1,13 @@
-#include "services/connect/transforms/json_path.h"
+#include "connect/runtime/transforms/json_path.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 namespace {

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

@@ -1,10 +1,10 @@
 // Debezium's ByLogicalTableRouter, which sends the events of several tables, such as shards, to one topic.
 #include <unordered_map>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/value_text.h"
-#include "services/connect/transforms/change_event.h"
-#include "services/connect/transforms/rewriter.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/value_text.h"
+#include "connect/runtime/transforms/change_event.h"
+#include "connect/runtime/transforms/rewriter.h"
 
 namespace highwater::connect {
 namespace {

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connect/transforms/change_event.h"
-#include "services/connect/transforms/json_expansion.h"
-#include "services/connect/transforms/rewriter.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "connect/runtime/transforms/change_event.h"
+#include "connect/runtime/transforms/json_expansion.h"
+#include "connect/runtime/transforms/rewriter.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect {
 namespace {

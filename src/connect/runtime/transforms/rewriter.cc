@@ -1,6 +1,6 @@
-#include "services/connect/transforms/rewriter.h"
+#include "connect/runtime/transforms/rewriter.h"
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect {
 

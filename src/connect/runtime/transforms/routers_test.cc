@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "foundation/base/random.h"
-#include "services/connect/transforms/json_expansion.h"
-#include "services/connect/transforms/json_path.h"
-#include "services/connect/transforms/transform.h"
+#include "common/foundation/base/random.h"
+#include "connect/runtime/transforms/json_expansion.h"
+#include "connect/runtime/transforms/json_path.h"
+#include "connect/runtime/transforms/transform.h"
 
 namespace highwater::connect {
 namespace {

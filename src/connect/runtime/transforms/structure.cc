@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "services/connect/transforms/fields.h"
+#include "connect/runtime/transforms/fields.h"
 
 namespace highwater::connect {
 namespace {

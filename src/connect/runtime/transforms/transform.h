@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/base/log.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect {
 

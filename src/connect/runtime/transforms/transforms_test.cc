@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "services/connect/transforms/transform.h"
+#include "connect/runtime/transforms/transform.h"
 
 namespace highwater::connect {
 namespace {

@@ -6,9 +6,9 @@
 #include <map>
 #include <random>
 
-#include "foundation/base/try.h"
-#include "services/connect/comparison/rows.h"
-#include "services/connect/comparison/table_comparison.h"
+#include "common/foundation/base/try.h"
+#include "connect/verify/comparison/rows.h"
+#include "connect/verify/comparison/table_comparison.h"
 
 namespace highwater::connect::comparison {
 namespace {

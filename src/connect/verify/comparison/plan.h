@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/api/record.h"
-#include "services/connect/comparison/values.h"
+#include "connect/api/record.h"
+#include "connect/verify/comparison/values.h"
 
 namespace highwater::connect::comparison {
 

@@ -1,8 +1,8 @@
-#include "services/connect/comparison/rows.h"
+#include "connect/verify/comparison/rows.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::comparison {
 namespace {

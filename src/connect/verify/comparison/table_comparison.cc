@@ -1,4 +1,4 @@
-#include "services/connect/comparison/table_comparison.h"
+#include "connect/verify/comparison/table_comparison.h"
 
 #include <fmt/core.h>
 
@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connect/comparison/rows.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/verify/comparison/rows.h"
 
 namespace highwater::connect::comparison {
 namespace {

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/comparison/plan.h"
+#include "connect/verify/comparison/plan.h"
 
 namespace highwater::connect::comparison {
 

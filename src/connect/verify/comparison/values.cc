@@ -1,4 +1,4 @@
-#include "services/connect/comparison/values.h"
+#include "connect/verify/comparison/values.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/decimal.h>
@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
-#include "http/message.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "common/http/message.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::comparison {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/datetime/time_zone.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::connect::comparison {
 

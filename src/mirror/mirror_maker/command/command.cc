@@ -6,12 +6,12 @@
 #include <iterator>
 #include <utility>
 
-#include "auth/providers/config_providers.h"
-#include "foundation/base/try.h"
-#include "services/connect/mirror_maker/service.h"
-#include "services/main/command_line.h"
-#include "services/main/service_process.h"
-#include "services/main/verbs.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/try.h"
+#include "mirror/mirror_maker/command/service.h"
+#include "service/main/command_line.h"
+#include "service/main/service_process.h"
+#include "service/main/verbs.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

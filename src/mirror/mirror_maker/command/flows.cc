@@ -1,17 +1,17 @@
-#include "services/connect/mirror_maker/flows.h"
+#include "mirror/mirror_maker/command/flows.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "auth/providers/config_providers.h"
-#include "foundation/base/try.h"
-#include "foundation/regex/regex.h"
-#include "http/message.h"
-#include "services/connect/config/connector_classes.h"
-#include "services/connect/config/connector_keys.h"
-#include "services/connect/config/unknown_keys.h"
+#include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/regex/regex.h"
+#include "common/http/message.h"
+#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/config/connector_keys.h"
+#include "connect/runtime/config/unknown_keys.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::connect::mirror_maker {
 

@@ -1,4 +1,4 @@
-#include "services/connect/mirror_maker/service.h"
+#include "mirror/mirror_maker/command/service.h"
 
 #include <fmt/core.h>
 #include <unistd.h>
@@ -9,13 +9,13 @@
 #include <system_error>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connect/api/kafka_source.h"
-#include "services/connect/cluster/job_metrics.h"
-#include "services/connect/cluster/worker.h"
-#include "services/connect/config/worker_host.h"
-#include "services/frame/client_settings.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/api/kafka_source.h"
+#include "connect/runtime/cluster/job_metrics.h"
+#include "connect/runtime/cluster/worker.h"
+#include "connect/runtime/config/worker_host.h"
+#include "service/host/client_settings.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

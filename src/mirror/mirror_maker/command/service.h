@@ -1,8 +1,8 @@
 // The service that runs MirrorMaker's workers, with their metrics and GET /status.
 #pragma once
 
-#include "services/connect/mirror_maker/flows.h"
-#include "services/frame/service_host.h"
+#include "mirror/mirror_maker/command/flows.h"
+#include "service/host/service_host.h"
 
 namespace highwater::connect::mirror_maker {
 

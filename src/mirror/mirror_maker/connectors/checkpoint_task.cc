@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mirror_maker/tasks.h"
-#include "services/connectors/mirror_maker/translation.h"
-#include "services/connectors/mirroring/groups.h"
-#include "services/connectors/mirroring/topics.h"
+#include "common/foundation/base/try.h"
+#include "mirror/clusters/groups.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
+#include "mirror/mirror_maker/connectors/translation.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

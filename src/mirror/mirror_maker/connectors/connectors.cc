@@ -1,10 +1,10 @@
 // The keys of MirrorMaker's three connectors. People give all three the same configuration, so each knows the others'.
 #include <algorithm>
 
-#include "http/message.h"
-#include "services/connectors/mirror_maker/formats.h"
-#include "services/connectors/mirror_maker/tasks.h"
-#include "services/connectors/mirroring/topics.h"
+#include "common/http/message.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/mirror_maker/connectors/formats.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect {
 namespace mirror_maker {

@@ -1,12 +1,12 @@
-#include "services/connectors/mirror_maker/copies.h"
+#include "mirror/mirror_maker/connectors/copies.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "protocol/api/error_code.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "services/connectors/mirror_maker/deletion_audit.h"
-#include "services/connectors/mirror_maker/tasks.h"
-#include "services/connectors/mirroring/topics.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/mirror_maker/connectors/deletion_audit.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
 

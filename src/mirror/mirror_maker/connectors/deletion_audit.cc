@@ -1,12 +1,12 @@
-#include "services/connectors/mirror_maker/deletion_audit.h"
+#include "mirror/mirror_maker/connectors/deletion_audit.h"
 
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "client/library/admin_body.h"
-#include "foundation/base/try.h"
-#include "services/mirror_copy/log_comparison.h"
+#include "common/foundation/base/try.h"
+#include "mirror/copier/log_comparison.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

@@ -7,7 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/connectors/mirror_maker/tasks.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
 

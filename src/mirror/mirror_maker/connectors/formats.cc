@@ -1,12 +1,12 @@
-#include "services/connectors/mirror_maker/formats.h"
+#include "mirror/mirror_maker/connectors/formats.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/crypto/crc32c.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

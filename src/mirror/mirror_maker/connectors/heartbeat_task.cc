@@ -1,10 +1,10 @@
 // Writes a record to the target's topic `heartbeats` at each interval, even if the connector is not enabled.
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mirror_maker/formats.h"
-#include "services/connectors/mirror_maker/tasks.h"
-#include "services/connectors/mirroring/topics.h"
+#include "common/foundation/base/try.h"
+#include "mirror/clusters/topics.h"
+#include "mirror/mirror_maker/connectors/formats.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mirror_maker/policy.h"
+#include "mirror/mirror_maker/connectors/policy.h"
 
 #include <fmt/core.h>
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/config.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::mirror_maker {
 

@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connectors/mirror_maker/copies.h"
-#include "services/connectors/mirror_maker/sync_writer.h"
-#include "services/connectors/mirror_maker/translation.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "mirror/mirror_maker/connectors/copies.h"
+#include "mirror/mirror_maker/connectors/sync_writer.h"
+#include "mirror/mirror_maker/connectors/translation.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/connectors/mirror_maker/sync_writer.h"
+#include "mirror/mirror_maker/connectors/sync_writer.h"
 
 #include <fmt/core.h>
 
 #include <set>
 #include <utility>
 
-#include "services/connectors/mirroring/topics.h"
+#include "mirror/clusters/topics.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

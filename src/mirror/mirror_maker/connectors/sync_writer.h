@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
-#include "services/connectors/mirror_maker/formats.h"
-#include "services/connectors/mirror_maker/tasks.h"
+#include "mirror/mirror_maker/connectors/formats.h"
+#include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
 

@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include "io/linux/clock.h"
-#include "services/connectors/mirror_maker/policy.h"
-#include "services/connectors/mirroring/clusters.h"
+#include "common/io/linux/clock.h"
+#include "mirror/clusters/clusters.h"
+#include "mirror/mirror_maker/connectors/policy.h"
 
 namespace highwater::connect::mirror_maker {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mirror_maker/translation.h"
+#include "mirror/mirror_maker/connectors/translation.h"
 
 #include <algorithm>
 #include <iterator>

@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "services/connectors/mirror_maker/formats.h"
+#include "mirror/mirror_maker/connectors/formats.h"
 
 namespace highwater::connect::mirror_maker {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mirror_maker/translation.h"
+#include "mirror/mirror_maker/connectors/translation.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <random>
 
-#include "services/connectors/mirror_maker/policy.h"
+#include "mirror/mirror_maker/connectors/policy.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {

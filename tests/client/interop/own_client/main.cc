@@ -12,8 +12,8 @@
 
 #include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
-#include "io/linux/cores.h"
-#include "protocol/records/record_reader.h"
+#include "common/io/linux/cores.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater {
 

@@ -1,9 +1,9 @@
-#include "engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/log/cleaner/cleaner_slots.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

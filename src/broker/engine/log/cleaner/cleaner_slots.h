@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "engine/routing/cores.h"
+#include "broker/engine/routing/cores.h"
 
 namespace highwater::engine {
 

@@ -1,8 +1,8 @@
-#include "engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/log/cleaner/cleaner_slots.h"
 
 #include <doctest/doctest.h>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::engine {
 

@@ -1,12 +1,12 @@
-#include "engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/log/cleaner/log_cleaner.h"
 
 #include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

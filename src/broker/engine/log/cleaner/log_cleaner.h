@@ -11,14 +11,14 @@
 #include <optional>
 #include <set>
 
-#include "engine/log/cleaner/cleaner_slots.h"
-#include "engine/log/cleaner/compaction_settings.h"
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/log/storage/compaction_pass.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/log/cleaner/compaction_settings.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/log/storage/compaction_pass.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

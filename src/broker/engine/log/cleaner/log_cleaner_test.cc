@@ -6,9 +6,9 @@
 #include <map>
 #include <memory>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/test_node/test_rig.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 namespace {

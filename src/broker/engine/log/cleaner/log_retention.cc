@@ -1,12 +1,12 @@
-#include "engine/log/cleaner/log_retention.h"
+#include "broker/engine/log/cleaner/log_retention.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/partition/remote_copies.h"
-#include "engine/replication/partition/remote_guard.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_guard.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

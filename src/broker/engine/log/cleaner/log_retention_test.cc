@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "engine/test_node/test_rig.h"
-#include "foundation/base/random.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::engine {
 namespace {

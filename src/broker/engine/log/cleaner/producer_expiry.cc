@@ -1,4 +1,4 @@
-#include "engine/log/cleaner/producer_expiry.h"
+#include "broker/engine/log/cleaner/producer_expiry.h"
 
 #include <utility>
 

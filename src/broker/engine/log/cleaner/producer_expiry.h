@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "io/reactor.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/dirs/folder_evidence.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/open_files.h"
-#include "engine/log/storage/open_log.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/epochs.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/epochs.h"
 
 namespace highwater::engine {
 

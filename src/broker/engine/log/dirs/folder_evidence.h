@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/uuid.h"
-#include "io/file.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/recovery/evidence.h"
+#include "broker/machines/recovery/evidence.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/file.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

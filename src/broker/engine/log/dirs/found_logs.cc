@@ -1,10 +1,10 @@
-#include "engine/log/dirs/found_logs.h"
+#include "broker/engine/log/dirs/found_logs.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
+#include "broker/engine/log/dirs/log_dirs.h"
 
 namespace highwater::engine {
 

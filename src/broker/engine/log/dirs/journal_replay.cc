@@ -1,4 +1,4 @@
-#include "engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/dirs/journal_replay.h"
 
 #include <fmt/format.h>
 
@@ -11,13 +11,13 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/dirs/segment_replay.h"
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/log/journal/journal_scan.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "machines/recovery/verdict.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/segment_replay.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/journal/journal_scan.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/machines/recovery/verdict.h"
 
 namespace highwater::engine {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,15 +1,15 @@
-#include "engine/log/dirs/log_copy.h"
+#include "broker/engine/log/dirs/log_copy.h"
 
 #include <map>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_extents.h"
-#include "engine/log/storage/tiered_log.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

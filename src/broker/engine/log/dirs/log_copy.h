@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/log/storage/log_store.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

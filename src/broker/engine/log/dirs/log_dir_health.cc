@@ -1,4 +1,4 @@
-#include "engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
 
 #include <fmt/format.h>
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "io/errors.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "common/io/errors.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/dirs/log_dirs.h"
+#include "broker/engine/log/dirs/log_dirs.h"
 
 #include <fmt/format.h>
 
@@ -9,14 +9,14 @@
 #include <unordered_set>
 #include <utility>
 
-#include "engine/log/dirs/disk_check_file.h"
-#include "engine/log/dirs/journal_replay.h"
-#include "engine/log/dirs/starting_notes.h"
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/check.h"
-#include "foundation/crypto/crc32c.h"
+#include "broker/engine/log/dirs/disk_check_file.h"
+#include "broker/engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/dirs/starting_notes.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/lost_logs.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

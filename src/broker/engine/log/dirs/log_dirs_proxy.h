@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/routing/cores.h"
-#include "io/task.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/routing/cores.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

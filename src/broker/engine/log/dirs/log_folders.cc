@@ -1,13 +1,13 @@
-#include "engine/log/dirs/log_folders.h"
+#include "broker/engine/log/dirs/log_folders.h"
 
 #include <algorithm>
 #include <map>
 #include <string_view>
 #include <utility>
 
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/disk_budget.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/disk_budget.h"
 
 namespace highwater::engine {
 

@@ -12,15 +12,15 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/found_logs.h"
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/log/storage/disk_activity.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/leaving_files.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/wait_group.h"
+#include "broker/engine/log/dirs/found_logs.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/log/storage/disk_activity.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/leaving_files.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/dirs/lost_logs.h"
 
 #include <algorithm>
 #include <utility>

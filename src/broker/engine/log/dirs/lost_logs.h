@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/dirs/replica_list.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/recovery/verdict.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/machines/recovery/verdict.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::engine {
 

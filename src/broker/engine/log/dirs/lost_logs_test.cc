@@ -1,5 +1,5 @@
 // Which replicas without a folder count as lost, and which are new.
-#include "engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/dirs/lost_logs.h"
 
 #include <doctest/doctest.h>
 

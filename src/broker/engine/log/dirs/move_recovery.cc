@@ -1,4 +1,4 @@
-#include "engine/log/dirs/move_recovery.h"
+#include "broker/engine/log/dirs/move_recovery.h"
 
 #include <fmt/format.h>
 

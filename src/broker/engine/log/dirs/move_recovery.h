@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <string>
 
-#include "engine/log/dirs/found_logs.h"
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/log/dirs/log_folders.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/found_logs.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

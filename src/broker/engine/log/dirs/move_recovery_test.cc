@@ -4,9 +4,9 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

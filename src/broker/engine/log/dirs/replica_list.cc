@@ -1,11 +1,11 @@
-#include "engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/replica_list.h"
 
 #include <fmt/format.h>
 
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/whole_number.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::engine {
 

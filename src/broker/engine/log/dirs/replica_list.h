@@ -12,10 +12,10 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/dirs/segment_replay.h"
+#include "broker/engine/log/dirs/segment_replay.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <span>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

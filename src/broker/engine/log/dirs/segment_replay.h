@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/journal/journal_scan.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "broker/engine/log/journal/journal_scan.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

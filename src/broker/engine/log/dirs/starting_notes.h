@@ -5,7 +5,7 @@
 #include <array>
 #include <string_view>
 
-#include "engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/replica_list.h"
 
 namespace highwater::engine {
 

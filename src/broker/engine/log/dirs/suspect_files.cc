@@ -1,10 +1,10 @@
-#include "engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/dirs/suspect_files.h"
 
 #include <cstddef>
 #include <ranges>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

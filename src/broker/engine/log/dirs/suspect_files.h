@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

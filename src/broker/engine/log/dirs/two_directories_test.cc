@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/integrity/accepted_loss.h"
 
 #include <fmt/format.h>
 
@@ -7,15 +7,15 @@
 #include <set>
 #include <utility>
 
-#include "engine/log/integrity/segment_scan.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/txn_index.h"
-#include "machines/log/limits.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/batch_header.h"
-#include "protocol/records/big_endian.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/limits.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/big_endian.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/integrity/lost_markers.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/log/integrity/lost_markers.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

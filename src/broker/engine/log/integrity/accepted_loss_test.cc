@@ -1,13 +1,13 @@
-#include "engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/integrity/accepted_loss.h"
 
 #include <doctest/doctest.h>
 
 #include <map>
 #include <string_view>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/test_store.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

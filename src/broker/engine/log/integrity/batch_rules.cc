@@ -1,7 +1,7 @@
-#include "engine/log/integrity/batch_rules.h"
+#include "broker/engine/log/integrity/batch_rules.h"
 
-#include "machines/log/offset_jump.h"
-#include "protocol/records/legacy.h"
+#include "broker/machines/log/offset_jump.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 

@@ -13,9 +13,9 @@
 #include <optional>
 #include <string_view>
 
-#include "machines/log/batch_facts.h"
-#include "machines/log/epochs.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/epochs.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

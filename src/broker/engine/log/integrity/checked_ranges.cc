@@ -1,13 +1,13 @@
-#include "engine/log/integrity/checked_ranges.h"
+#include "broker/engine/log/integrity/checked_ranges.h"
 
 #include <algorithm>
 #include <iterator>
 #include <span>
 #include <utility>
 
-#include "engine/log/storage/log_send.h"
-#include "machines/log/batch_facts.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/log_send.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

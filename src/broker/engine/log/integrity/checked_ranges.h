@@ -13,13 +13,13 @@
 #include <optional>
 #include <vector>
 
-#include "engine/log/integrity/batch_rules.h"
-#include "engine/log/integrity/page_cache_share.h"
-#include "engine/log/storage/open_files.h"
-#include "engine/log/storage/segment_index.h"
-#include "engine/log/storage/tail.h"
-#include "engine/log/storage/txn_index_check.h"
-#include "io/reactor.h"
+#include "broker/engine/log/integrity/batch_rules.h"
+#include "broker/engine/log/integrity/page_cache_share.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/tail.h"
+#include "broker/engine/log/storage/txn_index_check.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/integrity/checked_read.h"
+#include "broker/engine/log/integrity/checked_read.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/integrity/segment_access.h"
-#include "engine/log/integrity/segment_scan.h"
-#include "engine/log/storage/log_send.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/storage/log_send.h"
 
 namespace highwater::engine {
 

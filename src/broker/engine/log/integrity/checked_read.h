@@ -9,9 +9,9 @@
 // follower that repeats a fetch, which is what it does after it has rejected a batch, gets a checked copy.
 #pragma once
 
-#include "engine/log/integrity/batch_rules.h"
-#include "engine/log/integrity/file_reads.h"
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/log/integrity/batch_rules.h"
+#include "broker/engine/log/integrity/file_reads.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/log/integrity/disk_reader.h"
+#include "broker/engine/log/integrity/disk_reader.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/log_send.h"
 
 namespace highwater::engine {
 

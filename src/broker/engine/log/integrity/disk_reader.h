@@ -16,10 +16,10 @@
 #include <map>
 #include <vector>
 
-#include "engine/log/integrity/checked_ranges.h"
-#include "engine/log/integrity/page_cache_share.h"
-#include "engine/log/integrity/read_sizer.h"
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/integrity/checked_ranges.h"
+#include "broker/engine/log/integrity/page_cache_share.h"
+#include "broker/engine/log/integrity/read_sizer.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/integrity/epoch_check.h"
+#include "broker/engine/log/integrity/epoch_check.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "engine/log/storage/batch_lookup.h"
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/batch_lookup.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 namespace highwater::engine {
 

@@ -3,9 +3,9 @@
 
 #include <cstddef>
 
-#include "engine/log/integrity/checked_ranges.h"
-#include "engine/log/integrity/disk_reader.h"
-#include "engine/log/integrity/page_cache_share.h"
+#include "broker/engine/log/integrity/checked_ranges.h"
+#include "broker/engine/log/integrity/disk_reader.h"
+#include "broker/engine/log/integrity/page_cache_share.h"
 
 namespace highwater::engine {
 

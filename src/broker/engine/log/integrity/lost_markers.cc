@@ -1,4 +1,4 @@
-#include "engine/log/integrity/lost_markers.h"
+#include "broker/engine/log/integrity/lost_markers.h"
 
 #include <algorithm>
 

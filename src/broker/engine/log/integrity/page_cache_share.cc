@@ -1,4 +1,4 @@
-#include "engine/log/integrity/page_cache_share.h"
+#include "broker/engine/log/integrity/page_cache_share.h"
 
 namespace highwater::engine {
 

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/time.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::engine {
 

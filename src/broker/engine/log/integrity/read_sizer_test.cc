@@ -1,4 +1,4 @@
-#include "engine/log/integrity/read_sizer.h"
+#include "broker/engine/log/integrity/read_sizer.h"
 
 #include <doctest/doctest.h>
 

@@ -1,11 +1,11 @@
-#include "engine/log/integrity/refused_read.h"
+#include "broker/engine/log/integrity/refused_read.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "engine/log/integrity/segment_scan.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

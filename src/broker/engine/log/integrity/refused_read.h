@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/integrity/segment_access.h"
+#include "broker/engine/log/integrity/segment_access.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/integrity/segment_scan.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 
 namespace highwater::engine {
 

@@ -7,11 +7,11 @@
 #include <optional>
 #include <vector>
 
-#include "engine/log/integrity/batch_rules.h"
-#include "engine/log/storage/open_files.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/log/batch_facts.h"
+#include "broker/engine/log/integrity/batch_rules.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

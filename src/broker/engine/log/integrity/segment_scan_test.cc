@@ -1,9 +1,9 @@
-#include "engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/integrity/segment_scan.h"
 
 #include <doctest/doctest.h>
 
-#include "engine/log/integrity/segment_access.h"
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

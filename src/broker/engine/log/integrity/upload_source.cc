@@ -1,4 +1,4 @@
-#include "engine/log/integrity/upload_source.h"
+#include "broker/engine/log/integrity/upload_source.h"
 
 #include <fmt/format.h>
 
@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/integrity/checked_read.h"
-#include "engine/log/integrity/segment_access.h"
-#include "engine/log/integrity/segment_scan.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/tiered_log.h"
-#include "machines/log/producer_snapshot.h"
+#include "broker/engine/log/integrity/checked_read.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/machines/log/producer_snapshot.h"
 
 namespace highwater::engine {
 

@@ -7,13 +7,13 @@
 #include <optional>
 #include <vector>
 
-#include "engine/log/storage/open_files.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "io/file.h"
-#include "io/task.h"
-#include "machines/log/epochs.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

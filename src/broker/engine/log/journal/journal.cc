@@ -1,4 +1,4 @@
-#include "engine/log/journal/journal.h"
+#include "broker/engine/log/journal/journal.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/planted.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

@@ -15,13 +15,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/journal/journal_format.h"
-#include "foundation/base/log.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "io/wait_group.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "engine/log/journal/journal.h"
+#include "broker/engine/log/journal/journal.h"
 
 namespace highwater::engine {
 

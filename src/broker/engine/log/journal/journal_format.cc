@@ -1,12 +1,12 @@
-#include "engine/log/journal/journal_format.h"
+#include "broker/engine/log/journal/journal_format.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
 
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::engine {
 

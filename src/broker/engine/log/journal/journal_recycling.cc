@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/journal/journal.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/journal/journal.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/journal/journal_scan.h"
+#include "broker/engine/log/journal/journal_scan.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/planted.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/journal/journal_format.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/journal/journal.h"
+#include "broker/engine/log/journal/journal.h"
 
 #include <doctest/doctest.h>
 
@@ -7,11 +7,11 @@
 #include <memory>
 #include <string>
 
-#include "engine/log/journal/journal_scan.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "broker/engine/log/journal/journal_scan.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,6 +1,6 @@
-#include "engine/log/storage/batch_lookup.h"
+#include "broker/engine/log/storage/batch_lookup.h"
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

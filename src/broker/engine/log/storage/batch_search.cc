@@ -1,13 +1,13 @@
-#include "engine/log/storage/batch_search.h"
+#include "broker/engine/log/storage/batch_search.h"
 
 #include <algorithm>
 #include <memory>
 #include <utility>
 
-#include "io/on_worker.h"
-#include "protocol/records/batch_validation.h"
-#include "protocol/records/legacy.h"
-#include "protocol/records/record_scan.h"
+#include "common/io/on_worker.h"
+#include "common/protocol/records/batch_validation.h"
+#include "common/protocol/records/legacy.h"
+#include "common/protocol/records/record_scan.h"
 
 namespace highwater::engine {
 

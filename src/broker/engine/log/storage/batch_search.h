@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

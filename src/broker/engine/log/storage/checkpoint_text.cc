@@ -1,12 +1,12 @@
-#include "engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

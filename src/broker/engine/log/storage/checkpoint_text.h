@@ -13,9 +13,9 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::engine {
 

@@ -8,7 +8,7 @@
 #include <deque>
 #include <utility>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

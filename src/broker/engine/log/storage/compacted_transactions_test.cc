@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/compaction_pass.h"
-#include "engine/log/storage/test_store.h"
-#include "protocol/records/control_records.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/log/storage/compaction_pass.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/protocol/records/control_records.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 namespace {

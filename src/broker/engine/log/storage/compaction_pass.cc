@@ -1,4 +1,4 @@
-#include "engine/log/storage/compaction_pass.h"
+#include "broker/engine/log/storage/compaction_pass.h"
 
 #include <fmt/format.h>
 
@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/write_steps.h"
-#include "io/on_worker.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/write_steps.h"
+#include "common/io/on_worker.h"
 
 namespace highwater::engine {
 

@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "machines/log/compaction_choice.h"
-#include "machines/log/record_sieve.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/compaction_choice.h"
+#include "broker/machines/log/record_sieve.h"
 
 namespace highwater::engine {
 

@@ -1,5 +1,5 @@
 // Passes over real segments on the simulator's disk, with readers beside them, and killed or cut from power anywhere.
-#include "engine/log/storage/compaction_pass.h"
+#include "broker/engine/log/storage/compaction_pass.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "engine/log/storage/test_store.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 namespace {

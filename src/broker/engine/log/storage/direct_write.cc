@@ -1,4 +1,4 @@
-#include "engine/log/storage/direct_write.h"
+#include "broker/engine/log/storage/direct_write.h"
 
 #include <algorithm>
 #include <cstring>

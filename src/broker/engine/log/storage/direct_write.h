@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/base/slice.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/log/storage/direct_write.h"
+#include "broker/engine/log/storage/direct_write.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::engine {
 namespace {

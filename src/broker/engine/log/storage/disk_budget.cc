@@ -1,7 +1,7 @@
-#include "engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk_budget.h"
 
-#include "machines/tiering/metadata_records.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

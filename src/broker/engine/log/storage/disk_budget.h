@@ -10,10 +10,10 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/storage/disk_activity.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/replica/disk_reserve.h"
+#include "broker/engine/log/storage/disk_activity.h"
+#include "broker/machines/replica/disk_reserve.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/file_names.h"
 
 #include <fmt/format.h>
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::engine {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "engine/log/storage/test_store.h"
-#include "protocol/records/big_endian.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/protocol/records/big_endian.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_index.h"
-#include "engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/txn_index.h"
 
 namespace highwater::engine {
 namespace {

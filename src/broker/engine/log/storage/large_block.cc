@@ -1,12 +1,12 @@
-#include "engine/log/storage/large_block.h"
+#include "broker/engine/log/storage/large_block.h"
 
 #include <sys/mman.h>
 
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/slice.h"
-#include "io/file.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 

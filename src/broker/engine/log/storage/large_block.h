@@ -5,7 +5,7 @@
 
 #include <cstddef>
 
-#include "foundation/base/slice.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::engine {
 

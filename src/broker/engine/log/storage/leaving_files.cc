@@ -1,4 +1,4 @@
-#include "engine/log/storage/leaving_files.h"
+#include "broker/engine/log/storage/leaving_files.h"
 
 #include <algorithm>
 #include <utility>

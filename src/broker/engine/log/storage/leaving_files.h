@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

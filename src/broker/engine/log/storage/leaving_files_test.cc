@@ -1,8 +1,8 @@
-#include "engine/log/storage/leaving_files.h"
+#include "broker/engine/log/storage/leaving_files.h"
 
 #include <doctest/doctest.h>
 
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

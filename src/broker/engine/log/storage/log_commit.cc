@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <limits>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

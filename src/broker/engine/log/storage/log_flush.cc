@@ -2,7 +2,7 @@
 // durability every write is synced anyway. Kafka: UnifiedLog.append, LogManager.flushDirtyLogs.
 #include <algorithm>
 
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

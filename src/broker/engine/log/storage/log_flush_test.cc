@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

@@ -6,8 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "engine/log/storage/log_store.h"
-#include "foundation/crypto/crc32c.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

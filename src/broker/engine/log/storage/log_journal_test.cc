@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

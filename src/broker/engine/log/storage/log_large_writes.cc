@@ -2,8 +2,8 @@
 // page cache unless readers are expected there.
 #include <utility>
 
-#include "engine/log/storage/direct_write.h"
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/direct_write.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/large_block.h"
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/large_block.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/log_loader.h"
 
 #include <fmt/format.h>
 
@@ -7,14 +7,14 @@
 #include <span>
 #include <utility>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/time_index_note.h"
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "machines/log/offset_jump.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/time_index_note.h"
+#include "broker/machines/log/offset_jump.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

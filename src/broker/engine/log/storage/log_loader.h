@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/open_log.h"
-#include "engine/log/storage/tiered_log.h"
-#include "machines/recovery/verdict.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/machines/recovery/verdict.h"
 
 namespace highwater::engine {
 

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_loader.h"
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 namespace highwater::engine {
 

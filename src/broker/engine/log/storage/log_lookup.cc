@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/batch_search.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/batch_search.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 
 namespace highwater::engine {
 

@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_send.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "foundation/base/check.h"
-#include "machines/log/limits.h"
-#include "protocol/records/record_reader.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/limits.h"
+#include "common/foundation/base/check.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_loader.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/torn_write.h"
-#include "engine/log/storage/truncate_segment.h"
-#include "machines/log/offset_jump.h"
-#include "protocol/records/legacy.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/torn_write.h"
+#include "broker/engine/log/storage/truncate_segment.h"
+#include "broker/machines/log/offset_jump.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 

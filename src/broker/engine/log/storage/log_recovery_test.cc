@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

@@ -11,10 +11,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_store.h"
-#include "foundation/base/planted.h"
-#include "protocol/records/legacy.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 

@@ -7,12 +7,12 @@
 //
 // Such bytes are not checked, so they must be the pages that this process wrote. A page that was evicted and read again
 // looks the same. Once any read of a segment may have gone to the disk, it is therefore read and checked first.
-#include "engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/log_send.h"
 
 #include <algorithm>
 
-#include "engine/log/storage/log_store.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -10,11 +10,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_loader.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "protocol/records/legacy.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 

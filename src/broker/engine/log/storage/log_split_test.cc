@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/test_store.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 namespace highwater::engine {
 

@@ -1,15 +1,15 @@
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/tiered_log.h"
-#include "engine/log/storage/time_index_note.h"
-#include "foundation/base/check.h"
-#include "machines/log/producer_snapshot.h"
-#include "machines/log/roll.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/time_index_note.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "broker/machines/log/roll.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

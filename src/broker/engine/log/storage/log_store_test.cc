@@ -1,12 +1,12 @@
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "engine/log/storage/test_store.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 namespace {

@@ -5,13 +5,13 @@
 #include <limits>
 #include <optional>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/tiered_log.h"
-#include "engine/log/storage/truncate_segment.h"
-#include "foundation/base/check.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/truncate_segment.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

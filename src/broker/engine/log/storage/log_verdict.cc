@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_loader.h"
-#include "foundation/base/check.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_loader.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "engine/log/storage/test_store.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 namespace {

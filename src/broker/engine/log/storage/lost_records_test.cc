@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/test_store.h"
-#include "engine/log/storage/torn_write.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/torn_write.h"
 
 namespace highwater::engine {
 namespace {

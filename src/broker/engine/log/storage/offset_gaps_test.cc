@@ -1,5 +1,5 @@
 // Logs with holes in their offsets, as the followers of compacted logs have them.
-#include "engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
 namespace {

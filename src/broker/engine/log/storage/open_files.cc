@@ -1,6 +1,6 @@
-#include "engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/open_files.h"
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

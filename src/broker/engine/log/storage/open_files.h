@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "io/file.h"
-#include "io/task.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

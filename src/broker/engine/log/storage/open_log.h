@@ -5,11 +5,11 @@
 #include <optional>
 #include <span>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "io/file.h"
-#include "io/task.h"
-#include "machines/recovery/verdict.h"
+#include "broker/machines/recovery/verdict.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

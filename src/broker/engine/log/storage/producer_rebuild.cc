@@ -1,12 +1,12 @@
-#include "engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "foundation/base/planted.h"
-#include "machines/log/producer_snapshot.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

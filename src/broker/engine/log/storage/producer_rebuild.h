@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/segment.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/log/admission.h"
+#include "broker/engine/log/storage/segment.h"
+#include "broker/machines/log/admission.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -7,15 +7,15 @@
 #include <map>
 #include <string>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/open_log.h"
-#include "foundation/base/check.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "common/foundation/base/check.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_scan.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

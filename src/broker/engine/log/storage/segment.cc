@@ -1,10 +1,10 @@
-#include "engine/log/storage/segment.h"
+#include "broker/engine/log/storage/segment.h"
 
 #include <algorithm>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

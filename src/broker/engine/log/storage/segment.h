@@ -12,11 +12,11 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/log/storage/open_files.h"
-#include "engine/log/storage/segment_index.h"
-#include "engine/log/storage/txn_index.h"
-#include "foundation/base/time.h"
-#include "machines/log/batch_facts.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::engine {
 

@@ -1,14 +1,14 @@
-#include "engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_extents.h"
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_loader.h"
-#include "engine/log/storage/log_store.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 

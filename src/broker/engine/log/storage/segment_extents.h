@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "io/errors.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/errors.h"
+#include "common/io/task.h"
 
 namespace highwater::recovery {
 struct OpenPlan;

@@ -1,8 +1,8 @@
-#include "engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/segment_index.h"
 
 #include <algorithm>
 
-#include "protocol/records/big_endian.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 

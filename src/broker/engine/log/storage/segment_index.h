@@ -12,8 +12,8 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 
 #include <algorithm>
 
-#include "protocol/records/big_endian.h"
-#include "protocol/records/legacy.h"
+#include "common/protocol/records/big_endian.h"
+#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 

@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/log/storage/open_files.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -1,14 +1,14 @@
-#include "engine/log/storage/tail.h"
+#include "broker/engine/log/storage/tail.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstring>
 #include <utility>
 
-#include "engine/log/storage/large_block.h"
-#include "foundation/base/check.h"
-#include "foundation/base/planted.h"
-#include "io/file.h"
+#include "broker/engine/log/storage/large_block.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 

@@ -10,11 +10,11 @@
 #include <optional>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/file_part.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/vector_queue.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/vector_queue.h"
 
 namespace highwater::io {
 class PageWatch;

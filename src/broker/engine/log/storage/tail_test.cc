@@ -1,4 +1,4 @@
-#include "engine/log/storage/tail.h"
+#include "broker/engine/log/storage/tail.h"
 
 #include <doctest/doctest.h>
 
@@ -6,8 +6,8 @@
 #include <deque>
 #include <vector>
 
-#include "engine/log/storage/large_block.h"
-#include "io/file.h"
+#include "broker/engine/log/storage/large_block.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 namespace {

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/open_log.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 #include <fmt/format.h>
 
@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 

@@ -13,7 +13,7 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 

@@ -8,13 +8,13 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/producer_rebuild.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/tiered_log.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/producer_rebuild.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

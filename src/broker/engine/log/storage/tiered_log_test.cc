@@ -1,5 +1,5 @@
 // A log whose files begin above its start.
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 #include <doctest/doctest.h>
 
@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/test_store.h"
-#include "engine/log/storage/txn_outcomes.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/test_store.h"
+#include "broker/engine/log/storage/txn_outcomes.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

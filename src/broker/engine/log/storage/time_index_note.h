@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/log/storage/segment.h"
+#include "broker/engine/log/storage/segment.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/log/storage/torn_write.h"
+#include "broker/engine/log/storage/torn_write.h"
 
 #include <algorithm>
 
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/batch_scan.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

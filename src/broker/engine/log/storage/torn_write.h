@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/storage/truncate_segment.h"
+#include "broker/engine/log/storage/truncate_segment.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

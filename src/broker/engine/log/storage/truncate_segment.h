@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "engine/log/storage/open_files.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/log/storage/open_files.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

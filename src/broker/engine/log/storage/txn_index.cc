@@ -1,6 +1,6 @@
-#include "engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/txn_index.h"
 
-#include "protocol/records/big_endian.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 

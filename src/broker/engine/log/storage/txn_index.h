@@ -7,8 +7,8 @@
 #include <span>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/storage/txn_index_check.h"
+#include "broker/engine/log/storage/txn_index_check.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/log/storage/tiered_log.h"
-#include "engine/log/storage/txn_outcomes.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/txn_outcomes.h"
 
 namespace highwater::engine {
 

@@ -9,9 +9,9 @@
 #include <map>
 #include <optional>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/log/storage/txn_outcomes.h"
+#include "broker/engine/log/storage/txn_outcomes.h"
 
 #include <algorithm>
 

@@ -6,8 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "engine/log/storage/txn_index.h"
-#include "machines/log/batch_facts.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {
 

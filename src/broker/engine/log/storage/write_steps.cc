@@ -1,10 +1,10 @@
-#include "engine/log/storage/write_steps.h"
+#include "broker/engine/log/storage/write_steps.h"
 
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "io/file.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/storage/write_steps.h"
+#include "broker/engine/log/storage/write_steps.h"
 
 #include <doctest/doctest.h>
 
 #include <cstdint>
 #include <string>
 
-#include "io/file.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 

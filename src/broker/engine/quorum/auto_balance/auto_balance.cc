@@ -1,4 +1,4 @@
-#include "engine/quorum/auto_balance/auto_balance.h"
+#include "broker/engine/quorum/auto_balance/auto_balance.h"
 
 #include <algorithm>
 #include <functional>
@@ -6,11 +6,11 @@
 #include <set>
 #include <utility>
 
-#include "io/on_worker.h"
-#include "link/call.h"
-#include "machines/auto_balance/batch_records.h"
-#include "protocol/messages/describe_log_dirs_request.h"
-#include "protocol/messages/describe_log_dirs_response.h"
+#include "broker/machines/auto_balance/batch_records.h"
+#include "common/io/on_worker.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/describe_log_dirs_request.h"
+#include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::engine {
 

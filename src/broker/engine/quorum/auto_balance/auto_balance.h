@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "link/security.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "common/link/security.h"
 
 namespace highwater::engine {
 

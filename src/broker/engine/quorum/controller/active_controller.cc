@@ -1,10 +1,10 @@
-#include "engine/quorum/controller/active_controller.h"
+#include "broker/engine/quorum/controller/active_controller.h"
 
 #include <algorithm>
 
-#include "machines/metadata/groups_feature.h"
-#include "machines/metadata/snapshot.h"
-#include "machines/metadata/unstable_features.h"
+#include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 

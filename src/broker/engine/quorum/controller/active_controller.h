@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <utility>
 
-#include "engine/quorum/controller/broker_connections.h"
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/raft/notifier.h"
-#include "engine/quorum/raft/raft_leader.h"
-#include "engine/quorum/raft/raft_recovery.h"
+#include "broker/engine/quorum/controller/broker_connections.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
+#include "broker/engine/quorum/raft/raft_recovery.h"
 
 namespace highwater::engine {
 

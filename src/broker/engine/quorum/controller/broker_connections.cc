@@ -1,8 +1,8 @@
-#include "engine/quorum/controller/broker_connections.h"
+#include "broker/engine/quorum/controller/broker_connections.h"
 
 #include <algorithm>
 
-#include "engine/quorum/raft/notifier.h"
+#include "broker/engine/quorum/raft/notifier.h"
 
 namespace highwater::engine {
 

@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::liveness {
 struct LeaseRequest;

@@ -1,12 +1,12 @@
-#include "engine/quorum/controller/broker_connections.h"
+#include "broker/engine/quorum/controller/broker_connections.h"
 
 #include <doctest/doctest.h>
 
-#include "engine/quorum/raft/notifier.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine {
 namespace {

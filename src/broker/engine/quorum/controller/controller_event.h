@@ -4,12 +4,12 @@
 #include <cstddef>
 #include <string_view>
 
-#include "engine/quorum/controller/proposal.h"
-#include "engine/quorum/raft/describe_quorum.h"
-#include "engine/quorum/raft/raft_leader.h"
-#include "foundation/base/random.h"
-#include "machines/controller/controller.h"
-#include "machines/controller/refusals.h"
+#include "broker/engine/quorum/controller/proposal.h"
+#include "broker/engine/quorum/raft/describe_quorum.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
+#include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/refusals.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/controller/event_queue.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "io/on_worker.h"
-#include "machines/configs/values.h"
+#include "common/io/on_worker.h"
+#include "common/machines/configs/values.h"
 
 namespace highwater::engine {
 

@@ -8,11 +8,11 @@
 #include <memory>
 #include <vector>
 
-#include "engine/quorum/controller/controller_event.h"
-#include "engine/quorum/raft/log_replayer.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_leader.h"
-#include "foundation/metrics/histogram.h"
+#include "broker/engine/quorum/controller/controller_event.h"
+#include "broker/engine/quorum/raft/log_replayer.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/quorum/controller/log_queries.h"
+#include "broker/engine/quorum/controller/log_queries.h"
 
 #include <map>
 
-#include "protocol/api/error_code.h"
-#include "protocol/api/replica_id.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/replica_id.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
 
 namespace highwater::engine {
 

@@ -5,9 +5,9 @@
 #include <span>
 #include <vector>
 
-#include "machines/controller/unclean_recovery.h"
-#include "machines/metadata/image.h"
-#include "protocol/messages/fwd.h"
+#include "broker/machines/controller/unclean_recovery.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/quorum/controller/proposal.h"
+#include "broker/engine/quorum/controller/proposal.h"
 
 #include <algorithm>
 #include <span>
 #include <utility>
 
-#include "foundation/base/check.h"
-#include "machines/controller/limits.h"
+#include "broker/machines/controller/limits.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

@@ -5,9 +5,9 @@
 #include <optional>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "machines/controller/controller.h"
-#include "machines/metadata/loader.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "broker/machines/controller/controller.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::engine {
 

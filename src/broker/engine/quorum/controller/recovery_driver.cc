@@ -1,4 +1,4 @@
-#include "engine/quorum/controller/recovery_driver.h"
+#include "broker/engine/quorum/controller/recovery_driver.h"
 
 #include <fmt/format.h>
 
@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/controller/log_queries.h"
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/raft/notifier.h"
-#include "link/call.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/controller/log_queries.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
 
 namespace highwater::engine {
 

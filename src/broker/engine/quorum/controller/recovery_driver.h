@@ -5,10 +5,10 @@
 
 #include <string>
 
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "link/security.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/link/security.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/controller/request_event.h"
+#include "broker/engine/quorum/controller/request_event.h"
 
 #include <utility>
 

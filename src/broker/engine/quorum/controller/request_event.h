@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "engine/quorum/controller/controller_event.h"
+#include "broker/engine/quorum/controller/controller_event.h"
 
 namespace highwater::engine {
 

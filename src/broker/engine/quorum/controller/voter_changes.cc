@@ -1,19 +1,19 @@
-#include "engine/quorum/controller/voter_changes.h"
+#include "broker/engine/quorum/controller/voter_changes.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "link/call.h"
-#include "machines/metadata/features.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
-#include "protocol/messages/update_raft_voter_request.h"
-#include "protocol/messages/update_raft_voter_response.h"
+#include "common/link/call.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
+#include "common/protocol/messages/update_raft_voter_request.h"
+#include "common/protocol/messages/update_raft_voter_response.h"
 
 namespace highwater::engine {
 

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/raft/notifier.h"
-#include "engine/routing/cores.h"
-#include "protocol/messages/fwd.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "broker/engine/routing/cores.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

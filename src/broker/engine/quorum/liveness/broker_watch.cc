@@ -1,10 +1,10 @@
-#include "engine/quorum/liveness/broker_watch.h"
+#include "broker/engine/quorum/liveness/broker_watch.h"
 
 #include <utility>
 
-#include "foundation/wire/reader.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
+#include "common/foundation/wire/reader.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
 
 namespace highwater::engine {
 

@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
-#include "engine/quorum/liveness/peer_probe.h"
-#include "foundation/base/log.h"
-#include "machines/liveness/lease.h"
-#include "machines/liveness/report.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/quorum/liveness/peer_probe.h"
+#include "broker/machines/liveness/lease.h"
+#include "broker/machines/liveness/report.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

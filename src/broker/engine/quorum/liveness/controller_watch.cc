@@ -1,8 +1,8 @@
-#include "engine/quorum/liveness/controller_watch.h"
+#include "broker/engine/quorum/liveness/controller_watch.h"
 
 #include <utility>
 
-#include "engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
 
 namespace highwater::engine {
 

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/quorum/liveness/peer_probe.h"
-#include "foundation/base/log.h"
-#include "machines/liveness/report.h"
+#include "broker/engine/quorum/liveness/peer_probe.h"
+#include "broker/machines/liveness/report.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::engine {
 

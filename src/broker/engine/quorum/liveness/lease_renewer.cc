@@ -1,11 +1,11 @@
-#include "engine/quorum/liveness/lease_renewer.h"
+#include "broker/engine/quorum/liveness/lease_renewer.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/raft/raft_driver.h"
-#include "foundation/wire/reader.h"
-#include "protocol/messages/broker_heartbeat_response.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "common/foundation/wire/reader.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
 
 namespace highwater::engine {
 

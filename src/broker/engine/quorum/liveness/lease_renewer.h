@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/quorum/liveness/peer_probe.h"
-#include "foundation/base/log.h"
-#include "machines/liveness/lease.h"
+#include "broker/engine/quorum/liveness/peer_probe.h"
+#include "broker/machines/liveness/lease.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::engine {
 

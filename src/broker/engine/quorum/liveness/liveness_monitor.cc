@@ -1,10 +1,10 @@
-#include "engine/quorum/liveness/liveness_monitor.h"
+#include "broker/engine/quorum/liveness/liveness_monitor.h"
 
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
 
 namespace highwater::engine {
 

@@ -5,12 +5,12 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/quorum/controller/broker_connections.h"
-#include "engine/quorum/liveness/broker_watch.h"
-#include "engine/quorum/liveness/controller_watch.h"
-#include "engine/quorum/liveness/lease_renewer.h"
-#include "engine/quorum/liveness/silence_fencer.h"
-#include "machines/liveness/lease_grants.h"
+#include "broker/engine/quorum/controller/broker_connections.h"
+#include "broker/engine/quorum/liveness/broker_watch.h"
+#include "broker/engine/quorum/liveness/controller_watch.h"
+#include "broker/engine/quorum/liveness/lease_renewer.h"
+#include "broker/engine/quorum/liveness/silence_fencer.h"
+#include "broker/machines/liveness/lease_grants.h"
 
 namespace highwater::engine {
 

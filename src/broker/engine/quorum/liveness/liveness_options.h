@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "link/security.h"
-#include "machines/replica/disk_health.h"
-#include "machines/replica/pulse.h"
+#include "broker/machines/replica/disk_health.h"
+#include "broker/machines/replica/pulse.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/link/security.h"
 
 namespace highwater::liveness {
 class Lease;

@@ -1,9 +1,9 @@
-#include "engine/quorum/liveness/peer_probe.h"
+#include "broker/engine/quorum/liveness/peer_probe.h"
 
 #include <string>
 #include <utility>
 
-#include "machines/liveness/report.h"
+#include "broker/machines/liveness/report.h"
 
 namespace highwater::engine {
 

@@ -7,10 +7,10 @@
 #include <functional>
 #include <memory>
 
-#include "engine/quorum/liveness/liveness_options.h"
-#include "engine/quorum/raft/notifier.h"
-#include "link/channel.h"
-#include "machines/liveness/failure_detector.h"
+#include "broker/engine/quorum/liveness/liveness_options.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "broker/machines/liveness/failure_detector.h"
+#include "common/link/channel.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/liveness/silence_fencer.h"
+#include "broker/engine/quorum/liveness/silence_fencer.h"
 
 #include <fmt/format.h>
 
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/controller/event_queue.h"
 
 namespace highwater::engine {
 

@@ -7,11 +7,11 @@
 #include <set>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/liveness/lease_grants.h"
-#include "machines/liveness/silence_agreement.h"
-#include "machines/metadata/image.h"
+#include "broker/machines/liveness/lease_grants.h"
+#include "broker/machines/liveness/silence_agreement.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

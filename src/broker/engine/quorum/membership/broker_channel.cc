@@ -1,4 +1,4 @@
-#include "engine/quorum/membership/broker_channel.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
 
 namespace highwater::engine {
 

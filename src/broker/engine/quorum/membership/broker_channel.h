@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "io/task.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
+#include "common/io/task.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

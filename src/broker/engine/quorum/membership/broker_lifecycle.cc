@@ -1,22 +1,22 @@
-#include "engine/quorum/membership/broker_lifecycle.h"
+#include "broker/engine/quorum/membership/broker_lifecycle.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/raft/quorum_status.h"
-#include "io/reactor.h"
-#include "machines/metadata/fsync_feature.h"
-#include "machines/metadata/groups_feature.h"
-#include "machines/metadata/unstable_features.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/broker_heartbeat_request.h"
-#include "protocol/messages/broker_heartbeat_response.h"
-#include "protocol/messages/broker_registration_request.h"
-#include "protocol/messages/broker_registration_response.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/fsync_feature.h"
+#include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/unstable_features.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/broker_heartbeat_request.h"
+#include "common/protocol/messages/broker_heartbeat_response.h"
+#include "common/protocol/messages/broker_registration_request.h"
+#include "common/protocol/messages/broker_registration_response.h"
 
 namespace highwater::engine {
 

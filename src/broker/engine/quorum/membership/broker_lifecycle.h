@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "foundation/base/uuid.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::io {
 class Reactor;

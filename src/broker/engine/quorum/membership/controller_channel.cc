@@ -1,15 +1,15 @@
-#include "engine/quorum/membership/controller_channel.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
 
 #include <type_traits>
 
-#include "engine/quorum/controller/request_dispatch.h"
-#include "engine/quorum/membership/controller_router.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
-#include "protocol/messages/update_raft_voter_request.h"
-#include "protocol/messages/update_raft_voter_response.h"
+#include "broker/engine/quorum/controller/request_dispatch.h"
+#include "broker/engine/quorum/membership/controller_router.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
+#include "common/protocol/messages/update_raft_voter_request.h"
+#include "common/protocol/messages/update_raft_voter_response.h"
 
 namespace highwater::engine {
 

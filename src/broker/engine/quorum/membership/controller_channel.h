@@ -13,10 +13,10 @@
 #include <string>
 #include <utility>
 
-#include "engine/routing/cores.h"
-#include "foundation/base/time.h"
-#include "io/future.h"
-#include "protocol/messages/fwd.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/time.h"
+#include "common/io/future.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::access {
 class Groups;

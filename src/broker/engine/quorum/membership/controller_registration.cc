@@ -1,11 +1,11 @@
-#include "engine/quorum/membership/controller_registration.h"
+#include "broker/engine/quorum/membership/controller_registration.h"
 
 #include <utility>
 
-#include "machines/metadata/groups_feature.h"
-#include "machines/metadata/unstable_features.h"
-#include "protocol/messages/controller_registration_request.h"
-#include "protocol/messages/controller_registration_response.h"
+#include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/unstable_features.h"
+#include "common/protocol/messages/controller_registration_request.h"
+#include "common/protocol/messages/controller_registration_response.h"
 
 namespace highwater::engine {
 

@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/quorum/raft/raft_options.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/quorum/raft/raft_options.h"
 
 namespace highwater::engine {
 

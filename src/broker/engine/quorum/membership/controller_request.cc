@@ -1,4 +1,4 @@
-#include "engine/quorum/membership/controller_request.h"
+#include "broker/engine/quorum/membership/controller_request.h"
 
 namespace highwater::engine {
 

@@ -5,11 +5,11 @@
 #include <memory>
 #include <utility>
 
-#include "engine/quorum/controller/event_queue.h"
-#include "engine/quorum/controller/request_event.h"
-#include "engine/quorum/controller/voter_changes.h"
-#include "engine/quorum/membership/controller_channel.h"
-#include "foundation/wire/message_ref.h"
+#include "broker/engine/quorum/controller/event_queue.h"
+#include "broker/engine/quorum/controller/request_event.h"
+#include "broker/engine/quorum/controller/voter_changes.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "common/foundation/wire/message_ref.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/quorum/membership/controller_router.h"
+#include "broker/engine/quorum/membership/controller_router.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/membership/remote_request.h"
+#include "broker/engine/quorum/membership/remote_request.h"
 
 namespace highwater::engine {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "engine/quorum/membership/controller_request.h"
-#include "engine/quorum/raft/controller_link.h"
+#include "broker/engine/quorum/membership/controller_request.h"
+#include "broker/engine/quorum/raft/controller_link.h"
 
 namespace highwater::engine {
 

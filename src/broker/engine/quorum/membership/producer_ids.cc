@@ -1,13 +1,13 @@
-#include "engine/quorum/membership/producer_ids.h"
+#include "broker/engine/quorum/membership/producer_ids.h"
 
 #include <deque>
 #include <utility>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "io/reactor.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/allocate_producer_ids_request.h"
-#include "protocol/messages/allocate_producer_ids_response.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "common/io/reactor.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/allocate_producer_ids_request.h"
+#include "common/protocol/messages/allocate_producer_ids_response.h"
 
 namespace highwater::engine {
 

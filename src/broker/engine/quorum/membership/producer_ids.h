@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "io/future.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/io/future.h"
 
 namespace highwater::api {
 enum class ErrorCode : std::int16_t;

@@ -1,4 +1,4 @@
-#include "engine/quorum/membership/remote_request.h"
+#include "broker/engine/quorum/membership/remote_request.h"
 
 #include <arpa/inet.h>
 
@@ -7,14 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "link/call.h"
-#include "machines/access/groups.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/default_principal_data.h"
-#include "protocol/messages/envelope_request.h"
-#include "protocol/messages/envelope_response.h"
-#include "protocol/messages/request_header.h"
-#include "protocol/messages/response_header.h"
+#include "common/link/call.h"
+#include "common/machines/access/groups.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/default_principal_data.h"
+#include "common/protocol/messages/envelope_request.h"
+#include "common/protocol/messages/envelope_response.h"
+#include "common/protocol/messages/request_header.h"
+#include "common/protocol/messages/response_header.h"
 
 namespace highwater::engine {
 

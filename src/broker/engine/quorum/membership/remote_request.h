@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "engine/quorum/membership/controller_request.h"
-#include "link/channel.h"
+#include "broker/engine/quorum/membership/controller_request.h"
+#include "common/link/channel.h"
 
 namespace highwater::engine {
 

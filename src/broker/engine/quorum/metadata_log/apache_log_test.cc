@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "engine/quorum/metadata_log/quorum_state_file.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "io/linux/paths.h"
-#include "machines/metadata/loader.h"
-#include "machines/metadata/snapshot.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "common/io/linux/paths.h"
+#include "common/machines/metadata/loader.h"
+#include "common/machines/metadata/snapshot.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/compaction_changes.h"
+#include "broker/engine/quorum/metadata_log/compaction_changes.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,9 +7,9 @@
 #include <utility>
 #include <variant>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -7,11 +7,11 @@
 #include <map>
 #include <string>
 
-#include "engine/routing/cores.h"
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "io/task.h"
-#include "io/wait_group.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/task.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 

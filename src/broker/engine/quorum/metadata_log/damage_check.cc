@@ -1,11 +1,11 @@
-#include "engine/quorum/metadata_log/damage_check.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

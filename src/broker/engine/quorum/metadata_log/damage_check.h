@@ -4,11 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "foundation/base/result.h"
-#include "io/file.h"
-#include "io/task.h"
-#include "machines/raft/raft.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/result.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,8 +1,8 @@
-#include "engine/quorum/metadata_log/feature_check.h"
+#include "broker/engine/quorum/metadata_log/feature_check.h"
 
 #include <fmt/core.h>
 
-#include "machines/metadata/unstable_features.h"
+#include "common/machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 

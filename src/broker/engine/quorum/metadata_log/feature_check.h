@@ -4,10 +4,10 @@
 
 #include <string>
 
-#include "foundation/base/result.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/records.h"
-#include "machines/metadata/unstable_features.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/records.h"
+#include "common/machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 

@@ -3,16 +3,16 @@
 // refused, or it means the same after being written and read again.
 #include <algorithm>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/txn_index.h"
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "engine/quorum/metadata_log/quorum_state_file.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "foundation/base/check.h"
-#include "foundation/crypto/crc32c.h"
-#include "machines/log/producer_snapshot.h"
-#include "machines/log/producers.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "broker/machines/log/producers.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/crypto/crc32c.h"
 #include "tests/fuzz/seed_files.h"
 #include "tests/fuzz/target.h"
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/format.h"
+#include "broker/engine/quorum/metadata_log/format.h"
 
 #include <fmt/format.h>
 
@@ -6,10 +6,10 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/quorum/metadata_log/meta_properties.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "io/reactor.h"
-#include "machines/metadata/unstable_features.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/unstable_features.h"
 
 namespace highwater::engine {
 

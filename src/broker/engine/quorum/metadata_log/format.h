@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
-#include "io/task.h"
-#include "machines/metadata/records.h"
-#include "machines/raft/voters.h"
+#include "broker/machines/raft/voters.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::io {
 class Reactor;

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/routing/cores.h"
-#include "io/future.h"
-#include "machines/metadata/loader.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/routing/cores.h"
+#include "common/io/future.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/log_position.h"
+#include "broker/engine/quorum/metadata_log/log_position.h"
 
 #include <algorithm>
 

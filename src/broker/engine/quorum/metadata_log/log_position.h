@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <span>
 
-#include "engine/quorum/metadata_log/snapshot_files.h"
-#include "foundation/base/ids.h"
-#include "machines/log/epochs.h"
+#include "broker/engine/quorum/metadata_log/snapshot_files.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "io/reactor.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

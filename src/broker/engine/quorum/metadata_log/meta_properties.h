@@ -9,13 +9,13 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/properties.h"
-#include "foundation/base/random.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
-#include "io/file.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/properties.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/file.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 class Reactor;

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/meta_properties.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
 
 #include <doctest/doctest.h>
 

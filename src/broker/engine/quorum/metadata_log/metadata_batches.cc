@@ -1,18 +1,18 @@
-#include "engine/quorum/metadata_log/metadata_batches.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
 
 #include <fmt/core.h>
 
 #include <array>
 #include <utility>
 
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
-#include "protocol/messages/kraft_version_record.h"
-#include "protocol/messages/leader_change_message.h"
-#include "protocol/messages/snapshot_footer_record.h"
-#include "protocol/messages/snapshot_header_record.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/record_reader.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
+#include "common/protocol/messages/kraft_version_record.h"
+#include "common/protocol/messages/leader_change_message.h"
+#include "common/protocol/messages/snapshot_footer_record.h"
+#include "common/protocol/messages/snapshot_header_record.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::engine {
 

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
-#include "machines/raft/raft.h"
-#include "protocol/records/batch_view.h"
-#include "protocol/records/control_records.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
+#include "common/protocol/records/batch_view.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 

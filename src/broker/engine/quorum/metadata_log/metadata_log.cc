@@ -1,13 +1,13 @@
-#include "engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "machines/log/batch_facts.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {
 

@@ -10,12 +10,12 @@
 #include <string>
 #include <string_view>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/open_log.h"
-#include "engine/quorum/metadata_log/snapshot_files.h"
-#include "engine/quorum/metadata_log/voter_checkpoint.h"
-#include "machines/raft/raft.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/quorum/metadata_log/snapshot_files.h"
+#include "broker/engine/quorum/metadata_log/voter_checkpoint.h"
+#include "broker/machines/raft/raft.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/metadata_loss.h"
+#include "broker/engine/quorum/metadata_log/metadata_loss.h"
 
 #include <fmt/core.h>
 
@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "machines/metadata/loader.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::engine {
 

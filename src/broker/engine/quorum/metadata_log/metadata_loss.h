@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "engine/quorum/metadata_log/sound_prefix.h"
-#include "engine/quorum/metadata_log/voter_checkpoint.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/metadata_log/sound_prefix.h"
+#include "broker/engine/quorum/metadata_log/voter_checkpoint.h"
 
 namespace highwater::engine {
 

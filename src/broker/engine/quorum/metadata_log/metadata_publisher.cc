@@ -1,9 +1,9 @@
-#include "engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

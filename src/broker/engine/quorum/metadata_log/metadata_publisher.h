@@ -5,9 +5,9 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

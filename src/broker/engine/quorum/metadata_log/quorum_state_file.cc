@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/quorum_state_file.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
 
 #include <fmt/core.h>
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::engine {
 

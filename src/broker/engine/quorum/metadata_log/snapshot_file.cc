@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "machines/controller/limits.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/machines/controller/limits.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "machines/metadata/snapshot.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/machines/metadata/snapshot.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/quorum/metadata_log/snapshot_files.h"
+#include "broker/engine/quorum/metadata_log/snapshot_files.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

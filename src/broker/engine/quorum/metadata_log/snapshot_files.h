@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/metadata_log/snapshot_file.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
-#include "machines/metadata/snapshot_rules.h"
+#include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
+#include "common/machines/metadata/snapshot_rules.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/metadata_log/sound_prefix.h"
+#include "broker/engine/quorum/metadata_log/sound_prefix.h"
 
 #include <fmt/core.h>
 
@@ -7,13 +7,13 @@
 #include <utility>
 #include <variant>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/segment_scanner.h"
-#include "engine/quorum/metadata_log/damage_check.h"
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/metadata_log/quorum_state_file.h"
-#include "machines/metadata/loader.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::engine {
 

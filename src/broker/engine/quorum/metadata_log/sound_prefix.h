@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_batches.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/quorum/metadata_log/metadata_batches.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

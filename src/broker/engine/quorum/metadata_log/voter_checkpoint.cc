@@ -1,10 +1,10 @@
-#include "engine/quorum/metadata_log/voter_checkpoint.h"
+#include "broker/engine/quorum/metadata_log/voter_checkpoint.h"
 
 #include <utility>
 
-#include "foundation/crypto/crc32c.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::engine {
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/raft/raft.h"
+#include "broker/machines/raft/raft.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

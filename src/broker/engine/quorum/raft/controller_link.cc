@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/controller_link.h"
+#include "broker/engine/quorum/raft/controller_link.h"
 
 #include <fmt/core.h>
 

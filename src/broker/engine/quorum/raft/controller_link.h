@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/socket.h"
-#include "io/task.h"
-#include "link/call.h"
-#include "link/channel.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/socket.h"
+#include "common/io/task.h"
+#include "common/link/call.h"
+#include "common/link/channel.h"
 
 namespace highwater::engine {
 

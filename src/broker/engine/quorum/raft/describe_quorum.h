@@ -2,11 +2,11 @@
 // Kafka: KafkaRaftClient.handleDescribeQuorumRequest.
 #pragma once
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "machines/raft/observers.h"
-#include "machines/raft/raft.h"
-#include "protocol/messages/fwd.h"
+#include "broker/machines/raft/observers.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

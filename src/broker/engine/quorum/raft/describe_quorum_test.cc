@@ -1,10 +1,10 @@
-#include "engine/quorum/raft/describe_quorum.h"
+#include "broker/engine/quorum/raft/describe_quorum.h"
 
 #include <doctest/doctest.h>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/describe_quorum_request.h"
-#include "protocol/messages/describe_quorum_response.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/describe_quorum_request.h"
+#include "common/protocol/messages/describe_quorum_response.h"
 
 namespace highwater::engine {
 

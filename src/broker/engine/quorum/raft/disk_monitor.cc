@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/disk_monitor.h"
+#include "broker/engine/quorum/raft/disk_monitor.h"
 
 #include <fmt/core.h>
 

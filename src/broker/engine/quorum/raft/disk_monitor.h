@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_follower.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_follower.h"
 
 namespace highwater::engine {
 

@@ -1,13 +1,13 @@
-#include "engine/quorum/raft/history_check.h"
+#include "broker/engine/quorum/raft/history_check.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "engine/quorum/metadata_log/damage_check.h"
-#include "link/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::engine {
 

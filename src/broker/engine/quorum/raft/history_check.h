@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/controller_link.h"
-#include "protocol/messages/fwd.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/quorum/raft/log_replayer.h"
+#include "broker/engine/quorum/raft/log_replayer.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "engine/quorum/metadata_log/damage_check.h"
-#include "engine/quorum/metadata_log/feature_check.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
+#include "broker/engine/quorum/metadata_log/feature_check.h"
 
 namespace highwater::engine {
 

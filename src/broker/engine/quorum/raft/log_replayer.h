@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/quorum_status.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "machines/metadata/loader.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "common/machines/metadata/loader.h"
 
 namespace highwater::engine {
 

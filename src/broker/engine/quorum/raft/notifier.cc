@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/notifier.h"
+#include "broker/engine/quorum/raft/notifier.h"
 
 #include <utility>
 

@@ -3,8 +3,8 @@
 
 #include <list>
 
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

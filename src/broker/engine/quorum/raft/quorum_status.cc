@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
 
 namespace highwater::engine {
 

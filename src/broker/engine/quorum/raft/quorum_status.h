@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/result.h"
-#include "io/future.h"
-#include "io/reactor.h"
+#include "common/foundation/base/result.h"
+#include "common/io/future.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

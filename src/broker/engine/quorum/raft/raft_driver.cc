@@ -1,18 +1,18 @@
-#include "engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/metadata_log/quorum_state_file.h"
-#include "link/call.h"
-#include "protocol/messages/begin_quorum_epoch_request.h"
-#include "protocol/messages/begin_quorum_epoch_response.h"
-#include "protocol/messages/end_quorum_epoch_request.h"
-#include "protocol/messages/end_quorum_epoch_response.h"
-#include "protocol/messages/vote_request.h"
-#include "protocol/messages/vote_response.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/begin_quorum_epoch_request.h"
+#include "common/protocol/messages/begin_quorum_epoch_response.h"
+#include "common/protocol/messages/end_quorum_epoch_request.h"
+#include "common/protocol/messages/end_quorum_epoch_response.h"
+#include "common/protocol/messages/vote_request.h"
+#include "common/protocol/messages/vote_response.h"
 
 namespace highwater::engine {
 

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/raft/controller_link.h"
-#include "engine/quorum/raft/notifier.h"
-#include "engine/quorum/raft/quorum_status.h"
-#include "engine/quorum/raft/raft_options.h"
-#include "link/peers.h"
-#include "machines/raft/raft.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "broker/engine/quorum/raft/notifier.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/raft_options.h"
+#include "broker/machines/raft/raft.h"
+#include "common/link/peers.h"
 
 namespace highwater::engine {
 

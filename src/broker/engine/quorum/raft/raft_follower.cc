@@ -1,13 +1,13 @@
-#include "engine/quorum/raft/raft_follower.h"
+#include "broker/engine/quorum/raft/raft_follower.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "link/call.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::engine {
 

@@ -7,15 +7,15 @@
 #include <memory>
 #include <string>
 
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/history_check.h"
-#include "engine/quorum/raft/log_replayer.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/snapshot_downloader.h"
-#include "engine/quorum/raft/snapshot_generator.h"
-#include "engine/quorum/raft/voter_announcer.h"
-#include "protocol/messages/fwd.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/history_check.h"
+#include "broker/engine/quorum/raft/log_replayer.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/snapshot_downloader.h"
+#include "broker/engine/quorum/raft/snapshot_generator.h"
+#include "broker/engine/quorum/raft/voter_announcer.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/raft_leader.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

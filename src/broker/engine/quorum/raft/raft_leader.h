@@ -12,14 +12,14 @@
 #include <optional>
 #include <string>
 
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/describe_quorum.h"
-#include "engine/quorum/raft/log_replayer.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/snapshot_generator.h"
-#include "foundation/metrics/histogram.h"
-#include "machines/raft/observers.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/describe_quorum.h"
+#include "broker/engine/quorum/raft/log_replayer.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/snapshot_generator.h"
+#include "broker/machines/raft/observers.h"
+#include "common/foundation/metrics/histogram.h"
 
 namespace highwater::engine {
 

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/quorum/raft/controller_link.h"
-#include "foundation/base/uuid.h"
-#include "machines/metadata/image.h"
-#include "machines/raft/raft.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "broker/machines/raft/raft.h"
+#include "common/foundation/base/uuid.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

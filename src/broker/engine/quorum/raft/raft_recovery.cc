@@ -1,13 +1,13 @@
-#include "engine/quorum/raft/raft_recovery.h"
+#include "broker/engine/quorum/raft/raft_recovery.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/metadata_log/damage_check.h"
-#include "engine/quorum/metadata_log/feature_check.h"
-#include "engine/quorum/metadata_log/quorum_state_file.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
+#include "broker/engine/quorum/metadata_log/feature_check.h"
+#include "broker/engine/quorum/metadata_log/quorum_state_file.h"
 
 namespace highwater::engine {
 

@@ -5,11 +5,11 @@
 
 #include <cstdint>
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/log_replayer.h"
-#include "engine/quorum/raft/raft_options.h"
-#include "foundation/base/slice.h"
-#include "machines/controller/activation.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/log_replayer.h"
+#include "broker/engine/quorum/raft/raft_options.h"
+#include "broker/machines/controller/activation.h"
+#include "common/foundation/base/slice.h"
 
 namespace highwater::engine {
 

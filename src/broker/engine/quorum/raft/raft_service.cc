@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/raft_service.h"
+#include "broker/engine/quorum/raft/raft_service.h"
 
 #include <fmt/core.h>
 
@@ -6,20 +6,20 @@
 #include <optional>
 #include <utility>
 
-#include "engine/quorum/metadata_log/damage_check.h"
-#include "engine/quorum/metadata_log/log_position.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_leader.h"
-#include "protocol/messages/begin_quorum_epoch_request.h"
-#include "protocol/messages/begin_quorum_epoch_response.h"
-#include "protocol/messages/end_quorum_epoch_request.h"
-#include "protocol/messages/end_quorum_epoch_response.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/fetch_snapshot_request.h"
-#include "protocol/messages/fetch_snapshot_response.h"
-#include "protocol/messages/vote_request.h"
-#include "protocol/messages/vote_response.h"
+#include "broker/engine/quorum/metadata_log/damage_check.h"
+#include "broker/engine/quorum/metadata_log/log_position.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
+#include "common/protocol/messages/begin_quorum_epoch_request.h"
+#include "common/protocol/messages/begin_quorum_epoch_response.h"
+#include "common/protocol/messages/end_quorum_epoch_request.h"
+#include "common/protocol/messages/end_quorum_epoch_response.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/fetch_snapshot_request.h"
+#include "common/protocol/messages/fetch_snapshot_response.h"
+#include "common/protocol/messages/vote_request.h"
+#include "common/protocol/messages/vote_response.h"
 
 namespace highwater::engine {
 

@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/time.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/fwd.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/time.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/fwd.h"
 
 namespace highwater::engine {
 

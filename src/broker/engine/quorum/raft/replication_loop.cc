@@ -1,4 +1,4 @@
-#include "engine/quorum/raft/replication_loop.h"
+#include "broker/engine/quorum/raft/replication_loop.h"
 
 #include <utility>
 

@@ -2,10 +2,10 @@
 // while this node takes over as leader. Used on core 0.
 #pragma once
 
-#include "engine/quorum/raft/quorum_status.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_follower.h"
-#include "engine/quorum/raft/raft_leader.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_follower.h"
+#include "broker/engine/quorum/raft/raft_leader.h"
 
 namespace highwater::engine {
 

@@ -1,12 +1,12 @@
-#include "engine/quorum/raft/snapshot_downloader.h"
+#include "broker/engine/quorum/raft/snapshot_downloader.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "link/call.h"
-#include "protocol/messages/fetch_snapshot_request.h"
-#include "protocol/messages/fetch_snapshot_response.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_snapshot_request.h"
+#include "common/protocol/messages/fetch_snapshot_response.h"
 
 namespace highwater::engine {
 

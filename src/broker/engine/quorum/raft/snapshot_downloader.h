@@ -1,11 +1,11 @@
 // Copies a snapshot from the leader with FetchSnapshot requests. Used on core 0.
 #pragma once
 
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/controller_link.h"
-#include "engine/quorum/raft/quorum_status.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_options.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/controller_link.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_options.h"
 
 namespace highwater::engine {
 

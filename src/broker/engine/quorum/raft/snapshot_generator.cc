@@ -1,11 +1,11 @@
-#include "engine/quorum/raft/snapshot_generator.h"
+#include "broker/engine/quorum/raft/snapshot_generator.h"
 
 #include <fmt/core.h>
 
 #include <optional>
 #include <utility>
 
-#include "foundation/base/planted.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

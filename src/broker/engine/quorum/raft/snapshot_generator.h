@@ -6,11 +6,11 @@
 #include <string>
 #include <string_view>
 
-#include "engine/quorum/metadata_log/image_distributor.h"
-#include "engine/quorum/metadata_log/metadata_log.h"
-#include "engine/quorum/raft/quorum_status.h"
-#include "engine/quorum/raft/raft_driver.h"
-#include "machines/metadata/snapshot_rules.h"
+#include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/metadata_log/metadata_log.h"
+#include "broker/engine/quorum/raft/quorum_status.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "common/machines/metadata/snapshot_rules.h"
 
 namespace highwater::engine {
 

@@ -1,16 +1,16 @@
-#include "engine/quorum/raft/voter_announcer.h"
+#include "broker/engine/quorum/raft/voter_announcer.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "link/call.h"
-#include "protocol/messages/add_raft_voter_request.h"
-#include "protocol/messages/add_raft_voter_response.h"
-#include "protocol/messages/remove_raft_voter_request.h"
-#include "protocol/messages/remove_raft_voter_response.h"
-#include "protocol/messages/update_raft_voter_request.h"
-#include "protocol/messages/update_raft_voter_response.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/add_raft_voter_request.h"
+#include "common/protocol/messages/add_raft_voter_response.h"
+#include "common/protocol/messages/remove_raft_voter_request.h"
+#include "common/protocol/messages/remove_raft_voter_response.h"
+#include "common/protocol/messages/update_raft_voter_request.h"
+#include "common/protocol/messages/update_raft_voter_response.h"
 
 namespace highwater::engine {
 

@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "engine/quorum/raft/raft_driver.h"
-#include "engine/quorum/raft/raft_options.h"
+#include "broker/engine/quorum/raft/raft_driver.h"
+#include "broker/engine/quorum/raft/raft_options.h"
 
 namespace highwater::engine {
 

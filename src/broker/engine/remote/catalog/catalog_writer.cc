@@ -1,19 +1,19 @@
-#include "engine/remote/catalog/catalog_writer.h"
+#include "broker/engine/remote/catalog/catalog_writer.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/coordination/coordination_host.h"
-#include "engine/log/integrity/segment_access.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_copies.h"
-#include "engine/replication/partition/remote_guard.h"
-#include "foundation/crypto/crc32c.h"
-#include "machines/configs/restore_keys.h"
-#include "machines/configs/values.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/engine/coordination/coordination_host.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_guard.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

@@ -9,15 +9,15 @@
 #include <string>
 #include <string_view>
 
-#include "engine/remote/storage/saved_state.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/time.h"
-#include "io/object_store.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/time.h"
+#include "common/io/object_store.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/copies/epoch_restorer.h"
+#include "broker/engine/remote/copies/epoch_restorer.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/tiered_log.h"
 
 namespace highwater::engine {
 

@@ -5,12 +5,12 @@
 #include <set>
 #include <vector>
 
-#include "engine/remote/copies/remote_segments.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/remote/copies/remote_segments.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

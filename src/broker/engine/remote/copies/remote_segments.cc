@@ -1,4 +1,4 @@
-#include "engine/remote/copies/remote_segments.h"
+#include "broker/engine/remote/copies/remote_segments.h"
 
 #include <fmt/format.h>
 
@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/batch_lookup.h"
-#include "engine/log/storage/segment_index.h"
-#include "engine/remote/reads/batch_collector.h"
-#include "machines/configs/restore_keys.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/batch_lookup.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/remote/reads/batch_collector.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/machines/configs/restore_keys.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -5,15 +5,15 @@
 #include <optional>
 #include <string>
 
-#include "engine/remote/storage/remote_storage.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_copies.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/log/producers.h"
-#include "machines/metadata/image.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "broker/machines/log/producers.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -7,13 +7,13 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/log/storage/tiered_log.h"
-#include "engine/remote/copies/test_uploader.h"
-#include "engine/replication/repair/segment_repair.h"
-#include "engine/test_node/test_rig.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/remote/copies/test_uploader.h"
+#include "broker/engine/replication/repair/segment_repair.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/remote/copies/snapshot_restorer.h"
+#include "broker/engine/remote/copies/snapshot_restorer.h"
 
 #include <cstddef>
 #include <functional>
@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/tiered_log.h"
-#include "engine/replication/partition/log_use.h"
-#include "machines/log/producers.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/replication/partition/log_use.h"
+#include "broker/machines/log/producers.h"
 
 namespace highwater::engine {
 

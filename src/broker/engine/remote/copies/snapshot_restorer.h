@@ -6,14 +6,14 @@
 #include <map>
 #include <set>
 
-#include "engine/remote/copies/remote_segments.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/remote/copies/remote_segments.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -8,12 +8,12 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/integrity/upload_source.h"
-#include "engine/remote/copies/epoch_restorer.h"
-#include "engine/remote/copies/remote_segments.h"
-#include "engine/remote/copies/snapshot_restorer.h"
-#include "engine/test_node/test_node.h"
-#include "io/sim/object_store.h"
+#include "broker/engine/log/integrity/upload_source.h"
+#include "broker/engine/remote/copies/epoch_restorer.h"
+#include "broker/engine/remote/copies/remote_segments.h"
+#include "broker/engine/remote/copies/snapshot_restorer.h"
+#include "broker/engine/test_node/test_node.h"
+#include "common/io/sim/object_store.h"
 
 namespace highwater::engine {
 

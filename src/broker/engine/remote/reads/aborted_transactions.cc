@@ -6,10 +6,10 @@
 #include <map>
 #include <utility>
 
-#include "engine/log/storage/tiered_log.h"
-#include "engine/remote/reads/remote_log.h"
-#include "machines/log/batch_facts.h"
-#include "machines/log/producer_snapshot.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/remote/reads/remote_log.h"
+#include "broker/machines/log/batch_facts.h"
+#include "broker/machines/log/producer_snapshot.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,12 +1,12 @@
-#include "engine/remote/reads/batch_collector.h"
+#include "broker/engine/remote/reads/batch_collector.h"
 
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "engine/log/storage/segment_scanner.h"
-#include "machines/log/batch_facts.h"
-#include "protocol/records/big_endian.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 namespace {

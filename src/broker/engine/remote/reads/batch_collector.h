@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/log/storage/tail.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/tail.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

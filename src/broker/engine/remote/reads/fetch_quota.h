@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <mutex>
 
-#include "machines/quota/sampled_rate.h"
+#include "broker/machines/quota/sampled_rate.h"
 
 namespace highwater::engine {
 

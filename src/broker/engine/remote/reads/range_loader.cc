@@ -1,4 +1,4 @@
-#include "engine/remote/reads/range_loader.h"
+#include "broker/engine/remote/reads/range_loader.h"
 
 #include <algorithm>
 #include <iterator>

@@ -18,10 +18,10 @@
 #include <string>
 #include <utility>
 
-#include "engine/remote/reads/fetch_quota.h"
-#include "engine/remote/reads/read_counters.h"
-#include "engine/remote/reads/remote_log.h"
-#include "engine/replication/partition/remote_reader.h"
+#include "broker/engine/remote/reads/fetch_quota.h"
+#include "broker/engine/remote/reads/read_counters.h"
+#include "broker/engine/remote/reads/remote_log.h"
+#include "broker/engine/replication/partition/remote_reader.h"
 
 namespace highwater::engine {
 

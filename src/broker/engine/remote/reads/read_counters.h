@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-#include "foundation/base/uuid.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::engine {
 

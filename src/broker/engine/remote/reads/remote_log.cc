@@ -1,13 +1,13 @@
-#include "engine/remote/reads/remote_log.h"
+#include "broker/engine/remote/reads/remote_log.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/batch_search.h"
-#include "engine/log/storage/segment_index.h"
-#include "machines/log/batch_facts.h"
+#include "broker/engine/log/storage/batch_search.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {
 namespace {

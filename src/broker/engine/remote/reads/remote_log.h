@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/txn_index.h"
-#include "engine/remote/reads/batch_collector.h"
-#include "engine/remote/storage/remote_storage.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/remote/reads/batch_collector.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/tiering/segment_index.h"
 
 namespace highwater::engine {
 

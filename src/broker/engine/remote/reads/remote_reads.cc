@@ -1,4 +1,4 @@
-#include "engine/remote/reads/remote_reads.h"
+#include "broker/engine/remote/reads/remote_reads.h"
 
 #include <algorithm>
 #include <utility>

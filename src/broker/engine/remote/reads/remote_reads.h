@@ -7,8 +7,8 @@
 #include <deque>
 #include <optional>
 
-#include "engine/remote/reads/range_loader.h"
-#include "engine/replication/partition/remote_reader.h"
+#include "broker/engine/remote/reads/range_loader.h"
+#include "broker/engine/replication/partition/remote_reader.h"
 
 namespace highwater::engine {
 

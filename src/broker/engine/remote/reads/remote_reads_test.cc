@@ -1,8 +1,8 @@
 // Fetches and lookups below the local start.
 #include <doctest/doctest.h>
 
-#include "engine/remote/reads/test_tier.h"
-#include "engine/remote/storage/manifest.h"
+#include "broker/engine/remote/reads/test_tier.h"
+#include "broker/engine/remote/storage/manifest.h"
 
 namespace highwater::engine {
 namespace {

@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/segment_index.h"
-#include "engine/remote/reads/remote_reads.h"
-#include "engine/test_node/test_rig.h"
-#include "io/sim/object_store.h"
-#include "machines/log/producer_snapshot.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/remote/reads/remote_reads.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "common/io/sim/object_store.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/storage/chunk_codec.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
 
 #include <fmt/core.h>
 #include <openssl/evp.h>
@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <memory>
 
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::engine {
 namespace {

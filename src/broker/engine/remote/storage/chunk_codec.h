@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/compress/context_shelf.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/compress/context_shelf.h"
 
 namespace highwater::engine {
 

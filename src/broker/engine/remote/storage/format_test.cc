@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/manifest.h"
-#include "engine/remote/storage/object_keys.h"
-#include "foundation/base/random.h"
+#include "broker/engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/object_keys.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/remote/storage/key_pairs.h"
+#include "broker/engine/remote/storage/key_pairs.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>
@@ -6,9 +6,9 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/check.h"
-#include "foundation/base/try.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 namespace {

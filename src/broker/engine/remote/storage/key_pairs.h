@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "machines/configs/tiering_settings.h"
+#include "common/foundation/base/result.h"
+#include "common/machines/configs/tiering_settings.h"
 
 struct evp_pkey_st;
 

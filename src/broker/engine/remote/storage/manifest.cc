@@ -1,4 +1,4 @@
-#include "engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/manifest.h"
 
 #include <fmt/core.h>
 #include <zstd.h>
@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <bit>
 
-#include "engine/remote/storage/chunk_codec.h"
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/json/json.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::engine {
 namespace {

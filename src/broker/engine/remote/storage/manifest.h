@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/remote/storage/object_keys.h"
-#include "foundation/base/result.h"
+#include "broker/engine/remote/storage/object_keys.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::engine {
 

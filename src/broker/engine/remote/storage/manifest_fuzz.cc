@@ -1,7 +1,7 @@
 // A manifest, an object key and custom metadata, all from the same bytes. What is accepted survives being written and
 // read again, and a manifest's chunks lie one after the other.
-#include "engine/remote/storage/manifest.h"
-#include "foundation/base/check.h"
+#include "broker/engine/remote/storage/manifest.h"
+#include "common/foundation/base/check.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

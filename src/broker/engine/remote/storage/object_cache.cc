@@ -1,4 +1,4 @@
-#include "engine/remote/storage/object_cache.h"
+#include "broker/engine/remote/storage/object_cache.h"
 
 #include <algorithm>
 #include <utility>

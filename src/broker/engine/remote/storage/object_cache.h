@@ -12,12 +12,12 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "io/object_store.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/io/object_store.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/remote/storage/object_keys.h"
+#include "broker/engine/remote/storage/object_keys.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/wire/reader.h"
-#include "foundation/wire/writer.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/wire/reader.h"
+#include "common/foundation/wire/writer.h"
 
 namespace highwater::engine {
 namespace {

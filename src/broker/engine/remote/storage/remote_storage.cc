@@ -1,14 +1,14 @@
-#include "engine/remote/storage/remote_storage.h"
+#include "broker/engine/remote/storage/remote_storage.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/remote/storage/chunk_codec.h"
-#include "engine/remote/storage/saved_state.h"
-#include "engine/remote/storage/segment_objects.h"
-#include "engine/remote/storage/segment_reader.h"
-#include "engine/remote/storage/segment_uploader.h"
-#include "foundation/base/check.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "broker/engine/remote/storage/segment_objects.h"
+#include "broker/engine/remote/storage/segment_reader.h"
+#include "broker/engine/remote/storage/segment_uploader.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/remote/storage/object_keys.h"
-#include "foundation/base/slice.h"
-#include "io/file.h"
-#include "io/object_store.h"
-#include "io/task.h"
-#include "machines/configs/tiering_settings.h"
+#include "broker/engine/remote/storage/object_keys.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/file.h"
+#include "common/io/object_store.h"
+#include "common/io/task.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/storage/remote_storage.h"
+#include "broker/engine/remote/storage/remote_storage.h"
 
 #include <doctest/doctest.h>
 #include <openssl/evp.h>
@@ -12,15 +12,15 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/key_pairs.h"
-#include "engine/remote/storage/segment_checker.h"
-#include "foundation/base/try.h"
-#include "io/sim/machine.h"
-#include "io/sim/object_store.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/remote/storage/key_pairs.h"
+#include "broker/engine/remote/storage/segment_checker.h"
+#include "common/foundation/base/try.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/object_store.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::engine {
 namespace {

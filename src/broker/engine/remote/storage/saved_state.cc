@@ -1,12 +1,12 @@
-#include "engine/remote/storage/saved_state.h"
+#include "broker/engine/remote/storage/saved_state.h"
 
 #include <fmt/core.h>
 
 #include <memory>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::engine {
 namespace {

@@ -10,12 +10,12 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/uuid.h"
-#include "io/object_store.h"
-#include "io/task.h"
-#include "machines/configs/topic_settings.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/object_store.h"
+#include "common/io/task.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::engine {
 

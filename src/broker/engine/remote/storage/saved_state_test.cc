@@ -1,11 +1,11 @@
-#include "engine/remote/storage/saved_state.h"
+#include "broker/engine/remote/storage/saved_state.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/manifest.h"
 
 namespace highwater::engine {
 namespace {

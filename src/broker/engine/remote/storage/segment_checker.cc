@@ -1,13 +1,13 @@
-#include "engine/remote/storage/segment_checker.h"
+#include "broker/engine/remote/storage/segment_checker.h"
 
 #include <fmt/core.h>
 #include <zlib.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "protocol/records/big_endian.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/protocol/records/big_endian.h"
 
 namespace highwater::engine {
 namespace {

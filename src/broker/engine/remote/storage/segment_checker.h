@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "protocol/records/batch_view.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::engine {
 

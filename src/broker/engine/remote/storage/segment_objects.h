@@ -7,11 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "engine/remote/storage/key_pairs.h"
-#include "engine/remote/storage/object_keys.h"
-#include "io/object_store.h"
-#include "io/reactor.h"
-#include "machines/configs/tiering_settings.h"
+#include "broker/engine/remote/storage/key_pairs.h"
+#include "broker/engine/remote/storage/object_keys.h"
+#include "common/io/object_store.h"
+#include "common/io/reactor.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::engine {
 

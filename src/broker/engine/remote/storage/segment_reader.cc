@@ -1,15 +1,15 @@
-#include "engine/remote/storage/segment_reader.h"
+#include "broker/engine/remote/storage/segment_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/remote/storage/chunk_codec.h"
-#include "engine/remote/storage/segment_checker.h"
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/crc32c.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
+#include "broker/engine/remote/storage/segment_checker.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

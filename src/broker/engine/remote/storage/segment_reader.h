@@ -6,10 +6,10 @@
 #include <memory>
 #include <string>
 
-#include "engine/remote/storage/manifest.h"
-#include "engine/remote/storage/object_cache.h"
-#include "engine/remote/storage/remote_storage.h"
-#include "engine/remote/storage/segment_objects.h"
+#include "broker/engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/object_cache.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/remote/storage/segment_objects.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/storage/segment_uploader.h"
+#include "broker/engine/remote/storage/segment_uploader.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <array>
 #include <utility>
 
-#include "engine/remote/storage/chunk_codec.h"
-#include "engine/remote/storage/manifest.h"
-#include "engine/remote/storage/segment_checker.h"
-#include "foundation/crypto/crc32c.h"
-#include "foundation/crypto/secrets.h"
+#include "broker/engine/remote/storage/chunk_codec.h"
+#include "broker/engine/remote/storage/manifest.h"
+#include "broker/engine/remote/storage/segment_checker.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::engine {
 namespace {

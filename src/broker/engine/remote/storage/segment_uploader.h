@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/storage/remote_storage.h"
-#include "engine/remote/storage/segment_objects.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/remote/storage/segment_objects.h"
 
 namespace highwater::engine {
 

@@ -1,12 +1,12 @@
-#include "engine/remote/tiering/image_barrier.h"
+#include "broker/engine/remote/tiering/image_barrier.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/allocate_producer_ids_request.h"
-#include "protocol/messages/allocate_producer_ids_response.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/allocate_producer_ids_request.h"
+#include "common/protocol/messages/allocate_producer_ids_response.h"
 
 namespace highwater::engine {
 

@@ -5,11 +5,11 @@
 // broker may, and waits until the image shows that block.
 #pragma once
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "io/reactor.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/io/reactor.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/tiering/metadata_client.h"
+#include "broker/engine/remote/tiering/metadata_client.h"
 
 #include <fmt/format.h>
 
@@ -7,14 +7,14 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/quorum/membership/broker_channel.h"
-#include "link/call.h"
-#include "machines/tiering/metadata_records.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
-#include "protocol/records/batch_builder.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
+#include "common/protocol/messages/produce_request.h"
+#include "common/protocol/messages/produce_response.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::engine {
 

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/coordination/end_offset_client.h"
-#include "engine/coordination/gathered_calls.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
+#include "broker/engine/coordination/end_offset_client.h"
+#include "broker/engine/coordination/gathered_calls.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/remote/tiering/metadata_topic.h"
+#include "broker/engine/remote/tiering/metadata_topic.h"
 
 #include <fmt/format.h>
 
-#include "foundation/base/backoff.h"
-#include "protocol/messages/create_topics_request.h"
-#include "protocol/messages/create_topics_response.h"
+#include "common/foundation/base/backoff.h"
+#include "common/protocol/messages/create_topics_request.h"
+#include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::engine {
 

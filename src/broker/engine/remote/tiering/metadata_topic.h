@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/remote/tiering/metadata_client.h"
-#include "engine/remote/tiering/partition_stats.h"
-#include "foundation/base/log.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/tiering/metadata_partition.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/remote/tiering/metadata_client.h"
+#include "broker/engine/remote/tiering/partition_stats.h"
+#include "broker/machines/tiering/metadata_partition.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::engine {
 

@@ -1,8 +1,8 @@
 // The fetch loops of RemoteMetadataTopic.
 #include <fmt/format.h>
 
-#include "engine/remote/tiering/metadata_topic.h"
-#include "foundation/base/backoff.h"
+#include "broker/engine/remote/tiering/metadata_topic.h"
+#include "common/foundation/base/backoff.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/tiering/remote_log_manager.h"
+#include "broker/engine/remote/tiering/remote_log_manager.h"
 
 #include <algorithm>
 #include <map>
@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/metadata_publisher.h"
-#include "engine/remote/tiering/removed_logs.h"
-#include "engine/remote/tiering/tierable.h"
-#include "engine/remote/tiering/tiered_partition.h"
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "machines/configs/dynamic_broker.h"
-#include "machines/configs/restore_keys.h"
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/remote/tiering/removed_logs.h"
+#include "broker/engine/remote/tiering/tierable.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/restore_keys.h"
 
 namespace highwater::engine {
 

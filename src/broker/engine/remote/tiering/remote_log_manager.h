@@ -14,14 +14,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/tiering/partition_stats.h"
-#include "engine/replication/partition/remote_guard.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/log.h"
-#include "link/security.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/tiering/segment_index.h"
+#include "broker/engine/remote/tiering/partition_stats.h"
+#include "broker/engine/replication/partition/remote_guard.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/tiering/segment_index.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/log.h"
+#include "common/link/security.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/tiering/removed_logs.h"
+#include "broker/engine/remote/tiering/removed_logs.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "engine/remote/tiering/tierable.h"
-#include "foundation/base/backoff.h"
+#include "broker/engine/remote/tiering/tierable.h"
+#include "common/foundation/base/backoff.h"
 
 namespace highwater::engine {
 

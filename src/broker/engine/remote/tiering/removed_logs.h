@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/tiering/tiered_partition.h"
-#include "engine/replication/partition/remote_guard.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "broker/engine/replication/partition/remote_guard.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/remote/tiering/store_claims.h"
+#include "broker/engine/remote/tiering/store_claims.h"
 
 #include <fmt/format.h>
 
@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/remote/storage/saved_state.h"
-#include "foundation/base/planted.h"
-#include "machines/controller/random_id.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "broker/machines/controller/random_id.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

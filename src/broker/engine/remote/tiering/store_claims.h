@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/remote/tiering/metadata_topic.h"
-#include "engine/remote/tiering/partition_stats.h"
-#include "engine/remote/tiering/work_slots.h"
-#include "io/object_store.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/tiering/claims.h"
+#include "broker/engine/remote/tiering/metadata_topic.h"
+#include "broker/engine/remote/tiering/partition_stats.h"
+#include "broker/engine/remote/tiering/work_slots.h"
+#include "broker/machines/tiering/claims.h"
+#include "common/io/object_store.h"
+#include "common/machines/configs/tiering_settings.h"
 
 namespace highwater::engine {
 

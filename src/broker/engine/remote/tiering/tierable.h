@@ -3,10 +3,10 @@
 
 #include <string_view>
 
-#include "machines/configs/values.h"
-#include "machines/metadata/image.h"
-#include "machines/tiering/metadata_records.h"
-#include "protocol/api/internal_topics.h"
+#include "broker/machines/tiering/metadata_records.h"
+#include "common/machines/configs/values.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::engine {
 

@@ -1,13 +1,13 @@
-#include "engine/remote/tiering/tiered_partition.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/backoff.h"
-#include "machines/tiering/fences.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/tiering/fences.h"
+#include "common/foundation/base/backoff.h"
 
 namespace highwater::engine {
 

@@ -20,18 +20,18 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/integrity/upload_source.h"
-#include "engine/remote/storage/remote_storage.h"
-#include "engine/remote/tiering/image_barrier.h"
-#include "engine/remote/tiering/metadata_topic.h"
-#include "engine/remote/tiering/partition_stats.h"
-#include "engine/remote/tiering/store_claims.h"
-#include "engine/remote/tiering/work_slots.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "machines/configs/tiering_settings.h"
-#include "machines/quota/replication_throttle.h"
-#include "machines/tiering/decisions.h"
-#include "protocol/api/log_faults.h"
+#include "broker/engine/log/integrity/upload_source.h"
+#include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/remote/tiering/image_barrier.h"
+#include "broker/engine/remote/tiering/metadata_topic.h"
+#include "broker/engine/remote/tiering/partition_stats.h"
+#include "broker/engine/remote/tiering/store_claims.h"
+#include "broker/engine/remote/tiering/work_slots.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/tiering/decisions.h"
+#include "common/machines/configs/tiering_settings.h"
+#include "common/protocol/api/log_faults.h"
 
 namespace highwater::engine {
 

@@ -5,8 +5,8 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/remote/tiering/tiered_partition.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

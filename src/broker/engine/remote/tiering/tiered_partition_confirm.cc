@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
-#include "engine/remote/tiering/tiered_partition.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

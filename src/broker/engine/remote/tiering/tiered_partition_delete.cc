@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/remote/storage/saved_state.h"
-#include "engine/remote/tiering/tiered_partition.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/remote/storage/saved_state.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -3,10 +3,10 @@
 
 #include <utility>
 
-#include "engine/remote/tiering/tiered_partition.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/planted.h"
-#include "machines/controller/random_id.h"
+#include "broker/engine/remote/tiering/tiered_partition.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/controller/random_id.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

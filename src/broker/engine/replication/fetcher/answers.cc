@@ -3,9 +3,9 @@
 #include <array>
 #include <utility>
 
-#include "engine/replication/fetcher/leader_loop.h"
-#include "foundation/base/planted.h"
-#include "machines/log/following.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
+#include "broker/machines/log/following.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -1,9 +1,9 @@
-#include "engine/replication/fetcher/catch_up.h"
+#include "broker/engine/replication/fetcher/catch_up.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

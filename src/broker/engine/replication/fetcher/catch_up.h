@@ -18,9 +18,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/replication/fetcher/offset_gaps.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
+#include "broker/engine/replication/fetcher/offset_gaps.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
 
 namespace highwater::engine {
 

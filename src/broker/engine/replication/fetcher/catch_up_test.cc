@@ -1,4 +1,4 @@
-#include "engine/replication/fetcher/catch_up.h"
+#include "broker/engine/replication/fetcher/catch_up.h"
 
 #include <doctest/doctest.h>
 
@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/fetcher/in_sync_points.h"
-#include "foundation/base/random.h"
-#include "protocol/records/batch_builder.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/replication/fetcher/in_sync_points.h"
+#include "common/foundation/base/random.h"
+#include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 namespace {

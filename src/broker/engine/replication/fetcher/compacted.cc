@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/metadata_log/compaction_changes.h"
-#include "engine/replication/fetcher/leader_loop.h"
-#include "foundation/base/whole_number.h"
-#include "link/call.h"
-#include "protocol/messages/describe_configs_request.h"
-#include "protocol/messages/describe_configs_response.h"
+#include "broker/engine/quorum/metadata_log/compaction_changes.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/describe_configs_request.h"
+#include "common/protocol/messages/describe_configs_response.h"
 
 namespace highwater::engine {
 

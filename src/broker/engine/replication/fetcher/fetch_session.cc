@@ -1,4 +1,4 @@
-#include "engine/replication/fetcher/fetch_session.h"
+#include "broker/engine/replication/fetcher/fetch_session.h"
 
 #include <algorithm>
 #include <climits>

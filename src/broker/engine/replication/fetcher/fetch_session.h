@@ -8,8 +8,8 @@
 #include <set>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "protocol/messages/fetch_request.h"
+#include "common/foundation/base/ids.h"
+#include "common/protocol/messages/fetch_request.h"
 
 namespace highwater::engine {
 

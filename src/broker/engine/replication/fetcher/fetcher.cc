@@ -1,4 +1,4 @@
-#include "engine/replication/fetcher/fetcher.h"
+#include "broker/engine/replication/fetcher/fetcher.h"
 
 #include <fmt/format.h>
 

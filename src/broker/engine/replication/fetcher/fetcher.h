@@ -7,12 +7,12 @@
 #include <map>
 #include <memory>
 
-#include "engine/replication/fetcher/leader_loop.h"
-#include "engine/replication/fetcher/options.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
+#include "broker/engine/replication/fetcher/options.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

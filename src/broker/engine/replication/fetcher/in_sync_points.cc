@@ -1,4 +1,4 @@
-#include "engine/replication/fetcher/in_sync_points.h"
+#include "broker/engine/replication/fetcher/in_sync_points.h"
 
 #include <fmt/format.h>
 
@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/crc32c.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "engine/replication/fetcher/catch_up.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/replication/fetcher/catch_up.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,15 +1,15 @@
-#include "engine/replication/fetcher/leader_loop.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/planted.h"
-#include "link/call.h"
-#include "machines/replica/follower_update.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/fetch_request.h"
+#include "broker/machines/replica/follower_update.h"
+#include "common/foundation/base/planted.h"
+#include "common/link/call.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/fetch_request.h"
 
 namespace highwater::engine {
 

@@ -20,17 +20,17 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/fetcher/catch_up.h"
-#include "engine/replication/fetcher/fetch_session.h"
-#include "engine/replication/fetcher/in_sync_points.h"
-#include "engine/replication/fetcher/options.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
-#include "protocol/messages/fetch_response.h"
+#include "broker/engine/replication/fetcher/catch_up.h"
+#include "broker/engine/replication/fetcher/fetch_session.h"
+#include "broker/engine/replication/fetcher/in_sync_points.h"
+#include "broker/engine/replication/fetcher/options.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/cores.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::engine {
 

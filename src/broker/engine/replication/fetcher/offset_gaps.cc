@@ -1,9 +1,9 @@
-#include "engine/replication/fetcher/offset_gaps.h"
+#include "broker/engine/replication/fetcher/offset_gaps.h"
 
 #include <algorithm>
 #include <optional>
 
-#include "protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/fetcher/leader_loop.h"
-#include "link/call.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
+#include "common/link/call.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::engine {
 

@@ -7,13 +7,13 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/replication/fetcher/leader_loop.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_copies.h"
-#include "link/call.h"
-#include "machines/configs/values.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
+#include "broker/engine/replication/fetcher/leader_loop.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "common/link/call.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
 
 namespace highwater::engine {
 

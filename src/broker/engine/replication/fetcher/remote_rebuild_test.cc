@@ -6,9 +6,9 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/remote/copies/test_uploader.h"
-#include "engine/replication/fetcher/test_cluster.h"
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/remote/copies/test_uploader.h"
+#include "broker/engine/replication/fetcher/test_cluster.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 namespace highwater::engine {
 namespace {

@@ -2,9 +2,9 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
-#include "engine/replication/fetcher/test_cluster.h"
-#include "io/sim/fabric.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/replication/fetcher/test_cluster.h"
+#include "common/io/sim/fabric.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 namespace {

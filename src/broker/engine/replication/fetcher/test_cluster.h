@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/fetcher/fetcher.h"
-#include "engine/replication/fetcher/test_listener.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/world.h"
+#include "broker/engine/replication/fetcher/fetcher.h"
+#include "broker/engine/replication/fetcher/test_listener.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine {
 

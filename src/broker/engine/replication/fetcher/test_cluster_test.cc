@@ -1,14 +1,14 @@
 // The body of test_cluster.h.
-#include "engine/replication/fetcher/test_cluster.h"
+#include "broker/engine/replication/fetcher/test_cluster.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "io/sim/fabric.h"
-#include "io/sim/reactor.h"
-#include "machines/metadata/delta.h"
-#include "machines/metadata/records.h"
+#include "common/io/sim/fabric.h"
+#include "common/io/sim/reactor.h"
+#include "common/machines/metadata/delta.h"
+#include "common/machines/metadata/records.h"
 
 namespace highwater::engine {
 

@@ -6,11 +6,11 @@
 #include <memory>
 #include <vector>
 
-#include "engine/test_node/test_node.h"
-#include "foundation/wire/writer.h"
-#include "io/socket.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
+#include "broker/engine/test_node/test_node.h"
+#include "common/foundation/wire/writer.h"
+#include "common/io/socket.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::engine {
 

@@ -1,22 +1,22 @@
 // The body of test_listener.h.
-#include "engine/replication/fetcher/test_listener.h"
+#include "broker/engine/replication/fetcher/test_listener.h"
 
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include "foundation/wire/reader.h"
-#include "io/sim/whole.h"
-#include "machines/replica/follower_update.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/api_versions_request.h"
-#include "protocol/messages/api_versions_response.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
-#include "protocol/messages/offset_for_leader_epoch_request.h"
-#include "protocol/messages/offset_for_leader_epoch_response.h"
-#include "protocol/messages/request_header.h"
-#include "protocol/messages/response_header.h"
+#include "broker/machines/replica/follower_update.h"
+#include "common/foundation/wire/reader.h"
+#include "common/io/sim/whole.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/api_versions_request.h"
+#include "common/protocol/messages/api_versions_response.h"
+#include "common/protocol/messages/list_offsets_request.h"
+#include "common/protocol/messages/list_offsets_response.h"
+#include "common/protocol/messages/offset_for_leader_epoch_request.h"
+#include "common/protocol/messages/offset_for_leader_epoch_response.h"
+#include "common/protocol/messages/request_header.h"
+#include "common/protocol/messages/response_header.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/replication/in_sync/in_sync_changes.h"
+#include "broker/engine/replication/in_sync/in_sync_changes.h"
 
 #include <cstddef>
 #include <utility>
 
-#include "protocol/api/error_code.h"
-#include "protocol/messages/alter_partition_request.h"
-#include "protocol/messages/alter_partition_response.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/alter_partition_request.h"
+#include "common/protocol/messages/alter_partition_response.h"
 
 namespace highwater::engine {
 

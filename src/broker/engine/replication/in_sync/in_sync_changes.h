@@ -6,11 +6,11 @@
 #include <map>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

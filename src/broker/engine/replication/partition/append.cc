@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/partition/leader_lease.h"
-#include "engine/replication/partition/partition.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "protocol/records/batch_patch.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "common/protocol/records/batch_patch.h"
 
 namespace highwater::engine {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/uuid.h"
-#include "machines/metadata/image.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/uuid.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk_budget.h"
 
 #include <doctest/doctest.h>
 
 #include <memory>
 #include <string>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

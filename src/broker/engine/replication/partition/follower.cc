@@ -1,14 +1,14 @@
 // The follower side of a partition: appends the leader's batches with their offsets and epochs unchanged.
-#include "engine/replication/partition/follower.h"
+#include "broker/engine/replication/partition/follower.h"
 
 #include <algorithm>
 #include <string_view>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/partition/partition.h"
-#include "foundation/base/planted.h"
-#include "machines/log/following.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/machines/log/following.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

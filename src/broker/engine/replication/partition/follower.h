@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "io/future.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/future.h"
 
 namespace highwater::engine {
 

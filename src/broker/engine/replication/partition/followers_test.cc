@@ -1,7 +1,7 @@
 // What a leader does for the fetches of its followers.
 #include <optional>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 #include <algorithm>
 #include <utility>

@@ -12,16 +12,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/found_logs.h"
-#include "engine/log/dirs/log_copy.h"
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/replication/partition/assignment.h"
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/partition/partition.h"
-#include "foundation/base/result.h"
-#include "io/wait_group.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/recovery/replica_trust.h"
+#include "broker/engine/log/dirs/found_logs.h"
+#include "broker/engine/log/dirs/log_copy.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/replication/partition/assignment.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/machines/recovery/replica_trust.h"
+#include "common/foundation/base/result.h"
+#include "common/io/wait_group.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::engine {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <map>
 
-#include "foundation/base/ids.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/partition/leader_lease.h"
 
 #include <utility>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/planted.h"
-#include "machines/liveness/lease_request.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/liveness/lease_request.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "foundation/base/uuid.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

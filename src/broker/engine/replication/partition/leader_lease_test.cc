@@ -1,9 +1,9 @@
-#include "engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/partition/leader_lease.h"
 
 #include <cstdlib>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

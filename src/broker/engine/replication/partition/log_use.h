@@ -1,8 +1,8 @@
 // Keeps a log open while a task uses it, also if the task is destroyed.
 #pragma once
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "io/wait_group.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 

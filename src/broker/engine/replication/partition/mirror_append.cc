@@ -2,10 +2,10 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/partition/partition.h"
-#include "machines/log/mirror_batches.h"
-#include "protocol/records/batch_patch.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/machines/log/mirror_batches.h"
+#include "common/protocol/records/batch_patch.h"
 
 namespace highwater::engine {
 

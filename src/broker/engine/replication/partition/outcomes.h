@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/file_part.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/slice.h"
-#include "foundation/base/time.h"
-#include "protocol/api/error_code.h"
-#include "protocol/records/append_origin.h"
+#include "common/foundation/base/file_part.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/slice.h"
+#include "common/foundation/base/time.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/records/append_origin.h"
 
 namespace highwater::engine {
 

@@ -1,14 +1,14 @@
-#include "engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/partition.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>
 
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "foundation/base/check.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 

@@ -16,16 +16,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/log_store.h"
-#include "engine/log/storage/open_log.h"
-#include "engine/replication/partition/assignment.h"
-#include "engine/replication/partition/follower.h"
-#include "engine/replication/partition/integrity.h"
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/partition/queries.h"
-#include "foundation/base/vector_queue.h"
-#include "machines/replica/leader.h"
-#include "protocol/records/batch_validation.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/replication/partition/assignment.h"
+#include "broker/engine/replication/partition/follower.h"
+#include "broker/engine/replication/partition/integrity.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/queries.h"
+#include "broker/machines/replica/leader.h"
+#include "common/foundation/base/vector_queue.h"
+#include "common/protocol/records/batch_validation.h"
 
 namespace highwater::engine {
 

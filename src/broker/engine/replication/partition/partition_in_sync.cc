@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/partition.h"
 
 namespace highwater::engine {
 

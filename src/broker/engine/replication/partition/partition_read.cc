@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "engine/replication/partition/partition.h"
-#include "foundation/base/planted.h"
-#include "machines/replica/read_replica.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/machines/replica/read_replica.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

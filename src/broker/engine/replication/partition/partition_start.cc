@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/log/storage/tiered_log.h"
-#include "engine/replication/partition/partition.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/replication/partition/partition.h"
 
 namespace highwater::engine {
 

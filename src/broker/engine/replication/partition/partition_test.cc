@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "foundation/base/ids.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "common/foundation/base/ids.h"
 
 namespace highwater::engine {
 

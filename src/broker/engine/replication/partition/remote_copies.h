@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/storage/log_store.h"
-#include "foundation/base/ids.h"
-#include "foundation/base/result.h"
-#include "foundation/base/slice.h"
-#include "io/task.h"
-#include "machines/log/epochs.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/slice.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

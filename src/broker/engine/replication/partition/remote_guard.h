@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/ids.h"
-#include "io/future.h"
-#include "machines/log/epochs.h"
-#include "protocol/api/log_faults.h"
+#include "broker/machines/log/epochs.h"
+#include "common/foundation/base/ids.h"
+#include "common/io/future.h"
+#include "common/protocol/api/log_faults.h"
 
 namespace highwater::engine {
 

@@ -5,10 +5,10 @@
 #include <optional>
 #include <vector>
 
-#include "engine/log/storage/tail.h"
-#include "engine/replication/partition/outcomes.h"
-#include "foundation/base/result.h"
-#include "io/future.h"
+#include "broker/engine/log/storage/tail.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "common/foundation/base/result.h"
+#include "common/io/future.h"
 
 namespace highwater::engine {
 

@@ -1,8 +1,8 @@
-#include "engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/partition/schema_validator.h"
 
 #include <utility>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::engine {
 namespace {

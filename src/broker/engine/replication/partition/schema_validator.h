@@ -11,13 +11,13 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/log.h"
-#include "foundation/base/uuid.h"
-#include "io/reactor.h"
-#include "machines/schema/checker.h"
-#include "machines/schema/lookup.h"
-#include "machines/schema/policy.h"
-#include "protocol/records/batch_view.h"
+#include "broker/machines/schema/checker.h"
+#include "broker/machines/schema/lookup.h"
+#include "broker/machines/schema/policy.h"
+#include "common/foundation/base/log.h"
+#include "common/foundation/base/uuid.h"
+#include "common/io/reactor.h"
+#include "common/protocol/records/batch_view.h"
 
 namespace highwater::engine {
 

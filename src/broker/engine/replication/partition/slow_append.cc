@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/partition.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "io/on_worker.h"
-#include "protocol/records/batch_rewrite.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "common/io/on_worker.h"
+#include "common/protocol/records/batch_rewrite.h"
 
 namespace highwater::engine {
 

@@ -1,8 +1,8 @@
 // What committed readers may see, and when: nothing undecided, and everything that was decided.
 #include <doctest/doctest.h>
 
-#include "engine/test_node/test_rig.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

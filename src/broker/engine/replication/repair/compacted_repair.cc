@@ -1,10 +1,10 @@
-#include "engine/replication/repair/compacted_repair.h"
+#include "broker/engine/replication/repair/compacted_repair.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/integrity/refused_read.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/log/integrity/refused_read.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

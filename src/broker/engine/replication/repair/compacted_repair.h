@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "engine/replication/repair/segment_repair.h"
+#include "broker/engine/replication/repair/segment_repair.h"
 
 namespace highwater::engine {
 

@@ -1,13 +1,13 @@
-#include "engine/replication/repair/disk_monitor.h"
+#include "broker/engine/replication/repair/disk_monitor.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "engine/log/dirs/disk_check_file.h"
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/log/dirs/disk_check_file.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

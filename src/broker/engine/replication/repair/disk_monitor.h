@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/repair/handover.h"
-#include "machines/replica/disk_health.h"
+#include "broker/engine/replication/repair/handover.h"
+#include "broker/machines/replica/disk_health.h"
 
 namespace highwater::engine {
 

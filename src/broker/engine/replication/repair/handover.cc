@@ -1,12 +1,12 @@
-#include "engine/replication/repair/handover.h"
+#include "broker/engine/replication/repair/handover.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "protocol/api/error_code.h"
-#include "protocol/messages/assign_replicas_to_dirs_request.h"
-#include "protocol/messages/assign_replicas_to_dirs_response.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_request.h"
+#include "common/protocol/messages/assign_replicas_to_dirs_response.h"
 
 namespace highwater::engine {
 

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/quorum/membership/controller_channel.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/quorum/membership/controller_channel.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
-#include "foundation/base/ids.h"
-#include "foundation/base/time.h"
-#include "link/security.h"
+#include "common/foundation/base/ids.h"
+#include "common/foundation/base/time.h"
+#include "common/link/security.h"
 
 namespace highwater::engine {
 

@@ -1,11 +1,11 @@
-#include "engine/replication/repair/patch.h"
+#include "broker/engine/replication/repair/patch.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "foundation/base/planted.h"
-#include "machines/log/mirror_batches.h"
+#include "broker/machines/log/mirror_batches.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

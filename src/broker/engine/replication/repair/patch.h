@@ -9,8 +9,8 @@
 #include <span>
 #include <vector>
 
-#include "engine/log/integrity/segment_scan.h"
-#include "foundation/base/result.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::engine {
 

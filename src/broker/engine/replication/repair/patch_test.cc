@@ -1,8 +1,8 @@
-#include "engine/replication/repair/patch.h"
+#include "broker/engine/replication/repair/patch.h"
 
 #include <doctest/doctest.h>
 
-#include "protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_builder.h"
 
 namespace highwater::engine {
 namespace {

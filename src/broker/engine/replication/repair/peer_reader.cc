@@ -1,16 +1,16 @@
-#include "engine/replication/repair/peer_reader.h"
+#include "broker/engine/replication/repair/peer_reader.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/quorum/membership/broker_channel.h"
-#include "engine/replication/partition/integrity.h"
-#include "link/call.h"
-#include "protocol/api/versions.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
+#include "broker/engine/quorum/membership/broker_channel.h"
+#include "broker/engine/replication/partition/integrity.h"
+#include "common/link/call.h"
+#include "common/protocol/api/versions.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::engine {
 

@@ -5,11 +5,11 @@
 
 #include <string>
 
-#include "engine/replication/repair/options.h"
-#include "foundation/base/result.h"
-#include "link/peers.h"
-#include "machines/metadata/image.h"
-#include "protocol/api/error_code.h"
+#include "broker/engine/replication/repair/options.h"
+#include "common/foundation/base/result.h"
+#include "common/link/peers.h"
+#include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/replication/repair/repairer.h"
+#include "broker/engine/replication/repair/repairer.h"
 
 #include <algorithm>
 #include <map>
@@ -6,12 +6,12 @@
 #include <set>
 #include <utility>
 
-#include "engine/log/storage/file_names.h"
-#include "engine/replication/repair/compacted_repair.h"
-#include "engine/replication/repair/handover.h"
-#include "engine/replication/repair/scrubber.h"
-#include "engine/replication/repair/segment_repair.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/repair/compacted_repair.h"
+#include "broker/engine/replication/repair/handover.h"
+#include "broker/engine/replication/repair/scrubber.h"
+#include "broker/engine/replication/repair/segment_repair.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "engine/replication/repair/options.h"
-#include "foundation/base/log.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/replication/repair/options.h"
+#include "common/foundation/base/log.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::io {
 class Reactor;

@@ -1,10 +1,10 @@
-#include "engine/replication/repair/scrubber.h"
+#include "broker/engine/replication/repair/scrubber.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "engine/log/integrity/segment_access.h"
+#include "broker/engine/log/integrity/segment_access.h"
 
 namespace highwater::engine {
 

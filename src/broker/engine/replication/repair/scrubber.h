@@ -3,10 +3,10 @@
 // begins once per interval, or when the previous one ends if that took longer.
 #pragma once
 
-#include "engine/log/storage/txn_outcomes.h"
-#include "engine/replication/repair/options.h"
-#include "engine/replication/repair/segment_target.h"
-#include "foundation/base/log.h"
+#include "broker/engine/log/storage/txn_outcomes.h"
+#include "broker/engine/replication/repair/options.h"
+#include "broker/engine/replication/repair/segment_target.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::engine {
 

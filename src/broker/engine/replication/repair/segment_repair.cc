@@ -1,14 +1,14 @@
-#include "engine/replication/repair/segment_repair.h"
+#include "broker/engine/replication/repair/segment_repair.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/replication/partition/log_use.h"
-#include "engine/replication/partition/remote_copies.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/partition/log_use.h"
+#include "broker/engine/replication/partition/remote_copies.h"
 
 namespace highwater::engine {
 

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/integrity/segment_access.h"
-#include "engine/replication/repair/patch.h"
-#include "engine/replication/repair/peer_reader.h"
-#include "engine/replication/repair/segment_target.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/replication/repair/patch.h"
+#include "broker/engine/replication/repair/peer_reader.h"
+#include "broker/engine/replication/repair/segment_target.h"
 
 namespace highwater::engine {
 

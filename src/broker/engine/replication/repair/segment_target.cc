@@ -1,14 +1,14 @@
-#include "engine/replication/repair/segment_target.h"
+#include "broker/engine/replication/repair/segment_target.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/integrity/checked_read.h"
-#include "engine/log/integrity/refused_read.h"
-#include "engine/log/integrity/segment_access.h"
-#include "engine/log/storage/checkpoint_text.h"
-#include "engine/log/storage/file_names.h"
-#include "machines/log/limits.h"
+#include "broker/engine/log/integrity/checked_read.h"
+#include "broker/engine/log/integrity/refused_read.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/machines/log/limits.h"
 
 namespace highwater::engine {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/integrity/segment_scan.h"
-#include "engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/log/integrity/segment_scan.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
 
 #include <utility>
 

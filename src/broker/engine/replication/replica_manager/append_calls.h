@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/replica_manager/deadlines.h"
-#include "machines/replica/leader.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/machines/replica/leader.h"
 
 namespace highwater::engine {
 

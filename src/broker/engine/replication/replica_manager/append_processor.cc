@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/append_processor.h"
+#include "broker/engine/replication/replica_manager/append_processor.h"
 
 #include <algorithm>
 #include <utility>

@@ -4,11 +4,11 @@
 
 #include <vector>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/queries.h"
-#include "engine/replication/replica_manager/append_calls.h"
-#include "engine/replication/replica_manager/deadlines.h"
-#include "io/reactor.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/queries.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
 
 #include <utility>
 

@@ -4,9 +4,9 @@
 
 #include <map>
 
-#include "foundation/base/time.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/foundation/base/time.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::engine {
 

@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/log/dirs/journal_replay.h"
-#include "engine/log/journal/journal_format.h"
-#include "engine/log/storage/file_names.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

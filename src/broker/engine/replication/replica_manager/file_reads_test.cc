@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/integrity/disk_reader.h"
-#include "engine/log/integrity/segment_access.h"
-#include "engine/test_node/test_rig.h"
-#include "io/readable_file_handle.h"
-#include "protocol/records/batch_scan.h"
-#include "protocol/records/control_records.h"
+#include "broker/engine/log/integrity/disk_reader.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/io/readable_file_handle.h"
+#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 namespace {

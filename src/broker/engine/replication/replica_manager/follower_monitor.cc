@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/follower_monitor.h"
+#include "broker/engine/replication/replica_manager/follower_monitor.h"
 
 #include <utility>
 

@@ -2,9 +2,9 @@
 // replicas that lag for too long. Kafka: the isr-expiration task of ReplicaManager.
 #pragma once
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "io/reactor.h"
-#include "machines/replica/pulse.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/replica/pulse.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

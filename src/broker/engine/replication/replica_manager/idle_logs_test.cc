@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/integrity/segment_access.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

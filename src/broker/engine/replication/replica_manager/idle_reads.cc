@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/idle_reads.h"
+#include "broker/engine/replication/replica_manager/idle_reads.h"
 
 #include <algorithm>
 

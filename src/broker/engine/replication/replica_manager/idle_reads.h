@@ -12,8 +12,8 @@
 #include <optional>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/partition.h"
 
 namespace highwater::engine {
 

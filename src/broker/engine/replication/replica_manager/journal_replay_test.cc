@@ -1,5 +1,5 @@
 // Logs whose newest batches are durable only in the journal, through power cuts, changes of the logs, and damage.
-#include "engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/dirs/journal_replay.h"
 
 #include <doctest/doctest.h>
 
@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/dirs/folder_evidence.h"
-#include "engine/log/journal/journal_format.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

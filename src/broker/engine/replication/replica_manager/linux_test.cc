@@ -3,9 +3,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "engine/test_node/test_node.h"
-#include "io/linux/clock.h"
-#include "io/linux/test_support.h"
+#include "broker/engine/test_node/test_node.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/test_support.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/log_closer.h"
+#include "broker/engine/replication/replica_manager/log_closer.h"
 
 #include <algorithm>
 #include <iterator>

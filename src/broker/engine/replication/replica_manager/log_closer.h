@@ -5,11 +5,11 @@
 #include <set>
 #include <vector>
 
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

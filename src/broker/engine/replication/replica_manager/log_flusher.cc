@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/log_flusher.h"
+#include "broker/engine/replication/replica_manager/log_flusher.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/log_opener.h"
+#include "broker/engine/replication/replica_manager/log_opener.h"
 
 #include <fmt/format.h>
 
@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "engine/log/dirs/folder_evidence.h"
-#include "engine/replication/replica_manager/suspect_monitor.h"
-#include "foundation/base/check.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/replication/replica_manager/suspect_monitor.h"
+#include "common/foundation/base/check.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_folders.h"
-#include "engine/log/dirs/move_recovery.h"
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "machines/recovery/verdict.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "broker/engine/log/dirs/move_recovery.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/recovery/verdict.h"
 
 namespace highwater::engine {
 

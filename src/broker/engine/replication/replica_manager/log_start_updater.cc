@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/log_start_updater.h"
+#include "broker/engine/replication/replica_manager/log_start_updater.h"
 
 #include <utility>
 

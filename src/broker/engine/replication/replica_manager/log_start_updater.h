@@ -6,9 +6,9 @@
 #include <set>
 #include <vector>
 
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

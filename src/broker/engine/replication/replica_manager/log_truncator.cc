@@ -1,11 +1,11 @@
-#include "engine/replication/replica_manager/log_truncator.h"
+#include "broker/engine/replication/replica_manager/log_truncator.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "engine/log/storage/batch_lookup.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/batch_lookup.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

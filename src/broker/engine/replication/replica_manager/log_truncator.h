@@ -5,11 +5,11 @@
 
 #include <optional>
 
-#include "engine/log/dirs/log_folders.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/replica_manager/set_aside.h"
-#include "engine/replication/replica_manager/suspect_monitor.h"
-#include "foundation/base/log.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/set_aside.h"
+#include "broker/engine/replication/replica_manager/suspect_monitor.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::engine {
 

@@ -2,8 +2,8 @@
 #include <map>
 #include <memory>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

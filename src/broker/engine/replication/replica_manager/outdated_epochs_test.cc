@@ -1,7 +1,7 @@
 // A leader whose leader-epoch-checkpoint disagrees with its batches must not make a follower drop committed records.
 #include <string>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/test_node/test_rig.h"
-#include "io/readable_file_handle.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/io/readable_file_handle.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 namespace {

@@ -2,8 +2,8 @@
 // shared metadata image.
 #pragma once
 
-#include "engine/routing/cores.h"
-#include "machines/metadata/image.h"
+#include "broker/engine/routing/cores.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

@@ -1,15 +1,15 @@
-#include "engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_reader.h"
-#include "engine/replication/replica_manager/idle_reads.h"
-#include "engine/replication/replica_manager/read_wait.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/replication/replica_manager/scatter_gather.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_reader.h"
+#include "broker/engine/replication/replica_manager/idle_reads.h"
+#include "broker/engine/replication/replica_manager/read_wait.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/replication/replica_manager/scatter_gather.h"
 
 namespace highwater::engine {
 

@@ -8,14 +8,14 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/partition/queries.h"
-#include "engine/replication/replica_manager/append_calls.h"
-#include "engine/routing/cores.h"
-#include "io/future.h"
-#include "io/task.h"
-#include "machines/metadata/image.h"
-#include "machines/replica/disk_health.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/queries.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/replica/disk_health.h"
+#include "common/io/future.h"
+#include "common/io/task.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 

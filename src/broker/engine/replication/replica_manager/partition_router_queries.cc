@@ -3,11 +3,11 @@
 #include <tuple>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_faults.h"
-#include "engine/replication/replica_manager/replica_manager.h"
-#include "engine/replication/replica_manager/scatter_gather.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_faults.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/replication/replica_manager/scatter_gather.h"
 
 namespace highwater::engine {
 

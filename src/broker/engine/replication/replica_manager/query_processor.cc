@@ -1,11 +1,11 @@
-#include "engine/replication/replica_manager/query_processor.h"
+#include "broker/engine/replication/replica_manager/query_processor.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/replication/partition/remote_reader.h"
-#include "engine/replication/replica_manager/recovery_query.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/replication/partition/remote_reader.h"
+#include "broker/engine/replication/replica_manager/recovery_query.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

@@ -4,12 +4,12 @@
 
 #include <vector>
 
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/leader_lease.h"
-#include "engine/replication/partition/queries.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/partition/queries.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -1,7 +1,7 @@
 // Deleting records, describing logs and epochs, moving logs, directories that fail.
 #include <doctest/doctest.h>
 
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,17 +1,17 @@
-#include "engine/replication/replica_manager/read_processor.h"
+#include "broker/engine/replication/replica_manager/read_processor.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/log/integrity/checked_read.h"
-#include "engine/log/integrity/epoch_check.h"
-#include "engine/log/integrity/refused_read.h"
-#include "engine/replication/partition/remote_reader.h"
-#include "engine/replication/replica_manager/read_wait.h"
-#include "foundation/base/planted.h"
-#include "machines/log/mirror_batches.h"
-#include "machines/replica/follower_update.h"
-#include "protocol/records/batch_scan.h"
+#include "broker/engine/log/integrity/checked_read.h"
+#include "broker/engine/log/integrity/epoch_check.h"
+#include "broker/engine/log/integrity/refused_read.h"
+#include "broker/engine/replication/partition/remote_reader.h"
+#include "broker/engine/replication/replica_manager/read_wait.h"
+#include "broker/machines/log/mirror_batches.h"
+#include "broker/machines/replica/follower_update.h"
+#include "common/foundation/base/planted.h"
+#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
 

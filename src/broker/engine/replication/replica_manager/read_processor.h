@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/leader_lease.h"
-#include "engine/replication/replica_manager/deadlines.h"
-#include "engine/replication/replica_manager/follower_monitor.h"
-#include "engine/replication/replica_manager/idle_reads.h"
-#include "io/reactor.h"
-#include "machines/quota/replication_throttle.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/leader_lease.h"
+#include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/replication/replica_manager/follower_monitor.h"
+#include "broker/engine/replication/replica_manager/idle_reads.h"
+#include "broker/machines/quota/replication_throttle.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

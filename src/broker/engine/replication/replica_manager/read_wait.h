@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/outcomes.h"
 
 namespace highwater::engine {
 

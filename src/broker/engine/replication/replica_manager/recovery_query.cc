@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/recovery_query.h"
+#include "broker/engine/replication/replica_manager/recovery_query.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // Tells the controller where the log of a replica ends, so that it can elect the longest (decision 0007).
 #pragma once
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/queries.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/queries.h"
 
 namespace highwater::engine {
 

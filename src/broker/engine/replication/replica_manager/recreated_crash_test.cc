@@ -4,11 +4,11 @@
 
 #include <deque>
 
-#include "engine/test_node/test_rig.h"
-#include "io/sim/machine.h"
-#include "io/sim/process.h"
-#include "io/sim/reactor.h"
-#include "io/sim/world.h"
+#include "broker/engine/test_node/test_rig.h"
+#include "common/io/sim/machine.h"
+#include "common/io/sim/process.h"
+#include "common/io/sim/reactor.h"
+#include "common/io/sim/world.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,15 +1,15 @@
-#include "engine/replication/replica_manager/replica_faults.h"
+#include "broker/engine/replication/replica_manager/replica_faults.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-#include "engine/log/storage/disk_activity.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_copies.h"
-#include "engine/replication/partition/remote_guard.h"
-#include "engine/replication/replica_manager/partition_router.h"
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/log/storage/disk_activity.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_guard.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 namespace highwater::engine {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/api/log_faults.h"
+#include "common/protocol/api/log_faults.h"
 
 namespace highwater::engine {
 

@@ -1,27 +1,27 @@
-#include "engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 
 #include <set>
 #include <string_view>
 #include <utility>
 
-#include "engine/log/cleaner/log_cleaner.h"
-#include "engine/log/cleaner/log_retention.h"
-#include "engine/log/cleaner/producer_expiry.h"
-#include "engine/log/dirs/log_folders.h"
-#include "engine/log/integrity/file_reads.h"
-#include "engine/replication/partition/schema_validator.h"
-#include "engine/replication/replica_manager/append_processor.h"
-#include "engine/replication/replica_manager/follower_monitor.h"
-#include "engine/replication/replica_manager/log_closer.h"
-#include "engine/replication/replica_manager/log_flusher.h"
-#include "engine/replication/replica_manager/log_start_updater.h"
-#include "engine/replication/replica_manager/log_truncator.h"
-#include "engine/replication/replica_manager/query_processor.h"
-#include "engine/replication/replica_manager/read_processor.h"
-#include "engine/replication/replica_manager/replica_mover.h"
-#include "engine/replication/replica_manager/replica_opener.h"
-#include "engine/replication/replica_manager/replica_remover.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/log/cleaner/log_retention.h"
+#include "broker/engine/log/cleaner/producer_expiry.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "broker/engine/log/integrity/file_reads.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/replica_manager/append_processor.h"
+#include "broker/engine/replication/replica_manager/follower_monitor.h"
+#include "broker/engine/replication/replica_manager/log_closer.h"
+#include "broker/engine/replication/replica_manager/log_flusher.h"
+#include "broker/engine/replication/replica_manager/log_start_updater.h"
+#include "broker/engine/replication/replica_manager/log_truncator.h"
+#include "broker/engine/replication/replica_manager/query_processor.h"
+#include "broker/engine/replication/replica_manager/read_processor.h"
+#include "broker/engine/replication/replica_manager/replica_mover.h"
+#include "broker/engine/replication/replica_manager/replica_opener.h"
+#include "broker/engine/replication/replica_manager/replica_remover.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

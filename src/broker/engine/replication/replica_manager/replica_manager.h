@@ -9,21 +9,21 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/cleaner/compaction_settings.h"
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_dirs.h"
-#include "engine/replication/partition/assignment.h"
-#include "engine/replication/partition/outcomes.h"
-#include "engine/replication/partition/partition.h"
-#include "engine/replication/partition/queries.h"
-#include "engine/replication/replica_manager/append_calls.h"
-#include "engine/routing/cores.h"
-#include "foundation/base/log.h"
-#include "io/task.h"
-#include "machines/configs/topic_settings.h"
-#include "machines/quota/replication_throttle.h"
-#include "machines/replica/disk_health.h"
-#include "machines/replica/pulse.h"
+#include "broker/engine/log/cleaner/compaction_settings.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/replication/partition/assignment.h"
+#include "broker/engine/replication/partition/outcomes.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/queries.h"
+#include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/routing/cores.h"
+#include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/replica/disk_health.h"
+#include "broker/machines/replica/pulse.h"
+#include "common/foundation/base/log.h"
+#include "common/io/task.h"
+#include "common/machines/configs/topic_settings.h"
 
 namespace highwater::engine {
 

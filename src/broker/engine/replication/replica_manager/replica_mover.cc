@@ -1,13 +1,13 @@
-#include "engine/replication/replica_manager/replica_mover.h"
+#include "broker/engine/replication/replica_manager/replica_mover.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "engine/log/dirs/log_copy.h"
-#include "engine/log/storage/disk_budget.h"
-#include "engine/log/storage/file_names.h"
-#include "foundation/base/planted.h"
+#include "broker/engine/log/dirs/log_copy.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 

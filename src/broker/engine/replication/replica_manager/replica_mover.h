@@ -7,16 +7,16 @@
 #include <cstdint>
 #include <string>
 
-#include "engine/log/cleaner/log_cleaner.h"
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_dirs_proxy.h"
-#include "engine/log/dirs/log_folders.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/replica_manager/read_processor.h"
-#include "engine/replication/replica_manager/replica_opener.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/quota/replication_throttle.h"
+#include "broker/engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_dirs_proxy.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/read_processor.h"
+#include "broker/engine/replication/replica_manager/replica_opener.h"
+#include "broker/machines/quota/replication_throttle.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -1,10 +1,10 @@
-#include "engine/replication/replica_manager/replica_opener.h"
+#include "broker/engine/replication/replica_manager/replica_opener.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_copies.h"
 
 namespace highwater::engine {
 

@@ -6,13 +6,13 @@
 #include <deque>
 #include <vector>
 
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/replica_manager/log_opener.h"
-#include "engine/replication/replica_manager/read_processor.h"
-#include "engine/replication/replica_manager/replica_remover.h"
-#include "engine/replication/replica_manager/suspect_monitor.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/log_opener.h"
+#include "broker/engine/replication/replica_manager/read_processor.h"
+#include "broker/engine/replication/replica_manager/replica_remover.h"
+#include "broker/engine/replication/replica_manager/suspect_monitor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

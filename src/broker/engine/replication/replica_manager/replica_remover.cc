@@ -1,10 +1,10 @@
-#include "engine/replication/replica_manager/replica_remover.h"
+#include "broker/engine/replication/replica_manager/replica_remover.h"
 
 #include <memory>
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_copies.h"
 
 namespace highwater::engine {
 

@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 
-#include "engine/log/dirs/log_dir_health.h"
-#include "engine/log/dirs/log_folders.h"
-#include "engine/replication/partition/hosted_partitions.h"
-#include "engine/replication/partition/remote_guard.h"
-#include "engine/replication/replica_manager/read_processor.h"
-#include "io/reactor.h"
+#include "broker/engine/log/dirs/log_dir_health.h"
+#include "broker/engine/log/dirs/log_folders.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/remote_guard.h"
+#include "broker/engine/replication/replica_manager/read_processor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

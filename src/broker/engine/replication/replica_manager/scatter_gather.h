@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/replica_manager/partition_owner.h"
-#include "engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/partition_owner.h"
+#include "broker/engine/replication/replica_manager/partition_router.h"
 
 namespace highwater::engine {
 

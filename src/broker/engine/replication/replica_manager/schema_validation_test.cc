@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/partition/schema_validator.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

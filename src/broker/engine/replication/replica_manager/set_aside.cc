@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/set_aside.h"
+#include "broker/engine/replication/replica_manager/set_aside.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <charconv>
 #include <utility>
 
-#include "engine/log/storage/disk_budget.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/log.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "common/foundation/base/log.h"
 
 namespace highwater::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/replication/replica_manager/suspect_monitor.h"
+#include "broker/engine/replication/replica_manager/suspect_monitor.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/log/storage/file_names.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/storage/file_names.h"
 
 namespace highwater::engine {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/replication/partition/hosted_partitions.h"
-#include "foundation/base/log.h"
-#include "io/reactor.h"
-#include "machines/recovery/replica_trust.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/recovery/replica_trust.h"
+#include "common/foundation/base/log.h"
+#include "common/io/reactor.h"
 
 namespace highwater::engine {
 

@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "engine/log/dirs/suspect_files.h"
-#include "engine/test_node/test_rig.h"
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
 namespace {

@@ -1,6 +1,6 @@
-#include "io/linux/identity/blocking_worker.h"
+#include "common/io/linux/identity/blocking_worker.h"
 
-#include "io/linux/start_thread.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
 

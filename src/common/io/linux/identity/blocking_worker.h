@@ -14,7 +14,7 @@
 #include <optional>
 #include <utility>
 
-#include "io/reactor.h"
+#include "common/io/reactor.h"
 
 namespace highwater::io {
 

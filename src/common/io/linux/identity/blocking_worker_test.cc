@@ -1,10 +1,10 @@
-#include "io/linux/identity/blocking_worker.h"
+#include "common/io/linux/identity/blocking_worker.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-#include "io/linux/linux_reactor.h"
+#include "common/io/linux/linux_reactor.h"
 
 namespace highwater::io {
 namespace {

@@ -1,13 +1,13 @@
-#include "io/linux/identity/http_client.h"
+#include "common/io/linux/identity/http_client.h"
 
 #include <curl/curl.h>
 
 #include <array>
 #include <memory>
 
-#include "foundation/base/system_files.h"
-#include "io/linux/identity/local_sources.h"
-#include "io/linux/identity/shared_library.h"
+#include "common/foundation/base/system_files.h"
+#include "common/io/linux/identity/local_sources.h"
+#include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::io {
 namespace {

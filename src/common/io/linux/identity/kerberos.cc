@@ -1,4 +1,4 @@
-#include "io/linux/identity/kerberos.h"
+#include "common/io/linux/identity/kerberos.h"
 
 #include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "io/linux/identity/shared_library.h"
+#include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::io {
 namespace {

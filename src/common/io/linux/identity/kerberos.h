@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 struct gss_ctx_id_struct;
 struct gss_cred_id_struct;

@@ -1,4 +1,4 @@
-#include "io/linux/identity/local_sources.h"
+#include "common/io/linux/identity/local_sources.h"
 
 #include <array>
 #include <cerrno>

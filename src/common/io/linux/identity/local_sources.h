@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::io {
 

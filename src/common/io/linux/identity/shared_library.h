@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 // Declares a member of a SharedLibrary subclass that points to the library's function of that name.
 #define HW_LIBRARY_FUNCTION(name) decltype(&::name) name = reinterpret_cast<decltype(&::name)>(find(#name))

@@ -1,4 +1,4 @@
-#include "io/linux/ldap/blocking_stream.h"
+#include "common/io/linux/ldap/blocking_stream.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -10,9 +10,9 @@
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "io/linux/addresses.h"
-#include "io/linux/clock.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/addresses.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::io {
 

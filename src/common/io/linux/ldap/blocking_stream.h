@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "foundation/base/bytes.h"
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "io/linux/descriptor.h"
-#include "io/socket.h"
-#include "io/tls/session.h"
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/io/linux/descriptor.h"
+#include "common/io/socket.h"
+#include "common/io/tls/session.h"
 
 namespace highwater::io {
 

@@ -1,4 +1,4 @@
-#include "io/linux/ldap/ldap_connection.h"
+#include "common/io/linux/ldap/ldap_connection.h"
 
 #include <fmt/core.h>
 #include <openldap.h>
@@ -7,9 +7,9 @@
 #include <memory>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "io/linux/identity/shared_library.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::io {
 namespace {

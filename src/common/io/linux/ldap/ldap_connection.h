@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/base/time.h"
-#include "io/linux/ldap/blocking_stream.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/time.h"
+#include "common/io/linux/ldap/blocking_stream.h"
 
 struct ldap;  // NOLINT(readability-identifier-naming)
 

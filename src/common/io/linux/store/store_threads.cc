@@ -1,4 +1,4 @@
-#include "io/linux/store/store_threads.h"
+#include "common/io/linux/store/store_threads.h"
 
 #include <fmt/core.h>
 #include <pthread.h>
@@ -10,7 +10,7 @@
 #include <mutex>
 #include <vector>
 
-#include "io/linux/start_thread.h"
+#include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <utility>
 
-#include "io/object_store.h"
-#include "io/reactor.h"
-#include "io/task.h"
+#include "common/io/object_store.h"
+#include "common/io/reactor.h"
+#include "common/io/task.h"
 
 namespace highwater::io {
 

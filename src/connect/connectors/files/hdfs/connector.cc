@@ -1,9 +1,9 @@
 // The keys of Confluent's HDFS sinks.
 #include <algorithm>
 
-#include "services/connectors/hdfs/webhdfs.h"
-#include "services/connectors/storage/file_sink.h"
-#include "services/connectors/web/target.h"
+#include "connect/connectors/files/hdfs/webhdfs.h"
+#include "connect/connectors/files/writer/file_sink.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,14 +1,14 @@
-#include "services/connectors/hdfs/webhdfs.h"
+#include "connect/connectors/files/hdfs/webhdfs.h"
 
 #include <fmt/core.h>
 
 #include <cstdlib>
 
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/secrets.h"
-#include "http/url.h"
-#include "services/connectors/storage/partitioner.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/secrets.h"
+#include "common/http/url.h"
+#include "connect/connectors/files/writer/partitioner.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::hdfs {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <cerrno>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/value_text.h"
-#include "services/connectors/file/file_tasks.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/value_text.h"
+#include "connect/connectors/files/local/file_tasks.h"
 
 namespace highwater::connect {
 namespace {

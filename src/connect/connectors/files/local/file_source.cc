@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "services/connectors/file/file_tasks.h"
+#include "connect/connectors/files/local/file_tasks.h"
 
 namespace highwater::connect {
 namespace {

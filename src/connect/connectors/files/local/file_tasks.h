@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "io/linux/descriptor.h"
-#include "services/connect/api/connector.h"
+#include "common/io/linux/descriptor.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/s3/access_keys.h"
+#include "connect/connectors/files/s3/access_keys.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::s3 {
 namespace {

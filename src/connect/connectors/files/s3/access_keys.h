@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "object_store/s3.h"
-#include "services/connect/api/config.h"
+#include "common/object_store/s3.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::s3 {
 

@@ -1,10 +1,10 @@
-#include "services/connectors/s3/bucket.h"
+#include "connect/connectors/files/s3/bucket.h"
 
 #include <type_traits>
 
-#include "foundation/base/try.h"
-#include "object_store/directory.h"
-#include "services/connectors/s3/access_keys.h"
+#include "common/foundation/base/try.h"
+#include "common/object_store/directory.h"
+#include "connect/connectors/files/s3/access_keys.h"
 
 namespace highwater::connect::s3 {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "object_store/store.h"
-#include "services/connect/api/connector.h"
-#include "services/connectors/storage/store.h"
+#include "common/object_store/store.h"
+#include "connect/api/connector.h"
+#include "connect/connectors/files/writer/store.h"
 
 namespace highwater::connect::s3 {
 

@@ -1,15 +1,15 @@
-#include "services/connectors/s3/cloud_keys.h"
+#include "connect/connectors/files/s3/cloud_keys.h"
 
 #include <fmt/core.h>
 
 #include <string>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "object_store/azure.h"
-#include "object_store/gcs.h"
-#include "services/connectors/s3/access_keys.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/object_store/azure.h"
+#include "common/object_store/gcs.h"
+#include "connect/connectors/files/s3/access_keys.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::s3 {
 namespace {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "object_store/store.h"
-#include "services/connect/api/connector.h"
+#include "common/object_store/store.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::s3 {
 

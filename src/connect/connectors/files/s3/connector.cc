@@ -1,9 +1,9 @@
 // The keys of Confluent's sinks for S3, Google Cloud Storage and Azure Blob Storage.
-#include "services/connectors/s3/access_keys.h"
-#include "services/connectors/s3/bucket.h"
-#include "services/connectors/s3/cloud_keys.h"
-#include "services/connectors/storage/file_sink.h"
-#include "services/connectors/storage/partitioner.h"
+#include "connect/connectors/files/s3/access_keys.h"
+#include "connect/connectors/files/s3/bucket.h"
+#include "connect/connectors/files/s3/cloud_keys.h"
+#include "connect/connectors/files/writer/file_sink.h"
+#include "connect/connectors/files/writer/partitioner.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/connectors/storage/commit_log.h"
+#include "connect/connectors/files/writer/commit_log.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect::storage {
 namespace {

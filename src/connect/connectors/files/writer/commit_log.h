@@ -11,7 +11,7 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/storage/store.h"
+#include "connect/connectors/files/writer/store.h"
 
 namespace highwater::connect::storage {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/storage/commit_log.h"
+#include "connect/connectors/files/writer/commit_log.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-#include "services/connectors/storage/partitioner.h"
+#include "connect/connectors/files/writer/partitioner.h"
 
 namespace highwater::connect::storage {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/connectors/storage/file_encoder.h"
+#include "connect/connectors/files/writer/file_encoder.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/compress/compressor.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/compress/compressor.h"
+#include "connect/api/value_text.h"
+#include "connect/connectors/files/writer/projection.h"
 #include "serde/plain/field_index.h"
-#include "services/connect/api/value_text.h"
-#include "services/connectors/storage/projection.h"
 
 namespace highwater::connect::storage {
 namespace {

@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
+#include "connect/api/config.h"
+#include "connect/api/record.h"
+#include "connect/connectors/files/writer/parquet_layout.h"
 #include "serde/avro/container.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
-#include "services/connectors/storage/parquet_layout.h"
 
 namespace highwater::connect::storage {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/storage/file_sink.h"
+#include "connect/connectors/files/writer/file_sink.h"
 
 #include <fmt/core.h>
 
@@ -6,12 +6,12 @@
 #include <chrono>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "http/message.h"
-#include "services/connectors/storage/commit_log.h"
-#include "services/connectors/storage/file_encoder.h"
-#include "services/connectors/storage/partitioner.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/http/message.h"
+#include "connect/connectors/files/writer/commit_log.h"
+#include "connect/connectors/files/writer/file_encoder.h"
+#include "connect/connectors/files/writer/partitioner.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::storage {
 namespace {

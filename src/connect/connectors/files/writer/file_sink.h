@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "services/connect/api/connector.h"
-#include "services/connectors/storage/store.h"
+#include "connect/api/connector.h"
+#include "connect/connectors/files/writer/store.h"
 
 namespace highwater::connect::storage {
 

@@ -1,7 +1,7 @@
 // The keys of Confluent's storage sinks.
-#include "services/connectors/storage/file_encoder.h"
-#include "services/connectors/storage/file_sink.h"
-#include "services/connectors/storage/partitioner.h"
+#include "connect/connectors/files/writer/file_encoder.h"
+#include "connect/connectors/files/writer/file_sink.h"
+#include "connect/connectors/files/writer/partitioner.h"
 
 namespace highwater::connect::storage {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/storage/parquet_layout.h"
+#include "connect/connectors/files/writer/parquet_layout.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 #include "serde/avro/conventions.h"
 
 namespace highwater::connect::storage {

@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "connect/api/record.h"
 #include "serde/parquet/writer.h"
-#include "services/connect/api/record.h"
 
 namespace highwater::connect::storage {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/storage/parquet_layout.h"
+#include "connect/connectors/files/writer/parquet_layout.h"
 
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 
+#include "connect/connectors/files/writer/file_encoder.h"
+#include "connect/connectors/files/writer/file_sink.h"
 #include "serde/avro/conventions.h"
-#include "services/connectors/storage/file_encoder.h"
-#include "services/connectors/storage/file_sink.h"
 
 namespace highwater::connect::storage {
 namespace {

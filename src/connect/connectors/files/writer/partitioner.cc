@@ -1,11 +1,11 @@
-#include "services/connectors/storage/partitioner.h"
+#include "connect/connectors/files/writer/partitioner.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "services/connect/api/value_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
+#include "connect/api/value_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::storage {
 namespace {

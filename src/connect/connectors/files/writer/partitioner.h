@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
-#include "services/datetime/date_pattern.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
+#include "serde/datetime/date_pattern.h"
 
 namespace highwater::connect::storage {
 

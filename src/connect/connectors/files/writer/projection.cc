@@ -1,4 +1,4 @@
-#include "services/connectors/storage/projection.h"
+#include "connect/connectors/files/writer/projection.h"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // Values of one schema in the form of another, for schema.compatibility. Nothing of a value is ever dropped. Pure.
 #pragma once
 
-#include "services/connect/api/record.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::storage {
 

@@ -1,10 +1,10 @@
-#include "services/connectors/storage/projection.h"
+#include "connect/connectors/files/writer/projection.h"
 
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 
-#include "services/connectors/storage/file_encoder.h"
-#include "services/connectors/storage/file_sink.h"
+#include "connect/connectors/files/writer/file_encoder.h"
+#include "connect/connectors/files/writer/file_sink.h"
 
 namespace highwater::connect::storage {
 namespace {

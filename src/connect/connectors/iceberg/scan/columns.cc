@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_scan/columns.h"
+#include "connect/connectors/iceberg/scan/columns.h"
 
 #include <fmt/core.h>
 
@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect::iceberg_scan {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_scan/content_files.h"
+#include "connect/connectors/iceberg/scan/content_files.h"
 
 #include <fmt/core.h>
 
@@ -7,9 +7,9 @@
 #include <functional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/iceberg_table/avro_records.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {

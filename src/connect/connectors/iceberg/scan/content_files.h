@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
-#include "services/connectors/iceberg_scan/table_files.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/iceberg/scan/table_files.h"
 
 namespace highwater::connect::iceberg_scan {
 

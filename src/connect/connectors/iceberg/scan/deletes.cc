@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_scan/deletes.h"
+#include "connect/connectors/iceberg/scan/deletes.h"
 
 #include <fmt/core.h>
 #include <xxhash.h>
@@ -9,9 +9,9 @@
 #include <ranges>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/iceberg_scan/deletion_vector.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/iceberg/scan/deletion_vector.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {

@@ -11,7 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/connectors/iceberg_scan/projection.h"
+#include "connect/connectors/iceberg/scan/projection.h"
 
 namespace highwater::connect::iceberg_scan {
 

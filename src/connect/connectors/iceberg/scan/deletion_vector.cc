@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_scan/deletion_vector.h"
+#include "connect/connectors/iceberg/scan/deletion_vector.h"
 
 #include <zlib.h>
 

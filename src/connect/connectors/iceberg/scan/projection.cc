@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_scan/projection.h"
+#include "connect/connectors/iceberg/scan/projection.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "serde/parquet_reader/file_reader.h"
 
 namespace highwater::connect::iceberg_scan {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/iceberg_scan/columns.h"
-#include "services/connectors/iceberg_scan/content_files.h"
+#include "connect/connectors/iceberg/scan/columns.h"
+#include "connect/connectors/iceberg/scan/content_files.h"
 
 namespace highwater::connect::iceberg_scan {
 

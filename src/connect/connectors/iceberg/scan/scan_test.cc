@@ -6,8 +6,8 @@
 #include <bit>
 #include <string>
 
-#include "services/connectors/iceberg_scan/columns.h"
-#include "services/connectors/iceberg_scan/deletion_vector.h"
+#include "connect/connectors/iceberg/scan/columns.h"
+#include "connect/connectors/iceberg/scan/deletion_vector.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {

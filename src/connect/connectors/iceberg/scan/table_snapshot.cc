@@ -1,10 +1,10 @@
-#include "services/connectors/iceberg_scan/table_snapshot.h"
+#include "connect/connectors/iceberg/scan/table_snapshot.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg_scan/deletes.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/scan/deletes.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/append.h"
+#include "connect/connectors/iceberg/sink/append.h"
 
 #include <fmt/core.h>
 
@@ -7,11 +7,11 @@
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/iceberg/history.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
+#include "connect/api/config.h"
+#include "connect/connectors/iceberg/sink/history.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/iceberg/data_files.h"
-#include "services/connectors/iceberg_table/manifest_entries.h"
-#include "services/connectors/iceberg_table/offsets.h"
+#include "connect/connectors/iceberg/sink/data_files.h"
+#include "connect/connectors/iceberg/table/manifest_entries.h"
+#include "connect/connectors/iceberg/table/offsets.h"
 
 namespace highwater::connect::iceberg {
 

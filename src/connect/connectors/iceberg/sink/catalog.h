@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/json/json.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::iceberg {
 

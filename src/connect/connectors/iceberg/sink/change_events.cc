@@ -1,15 +1,15 @@
-#include "services/connectors/iceberg/change_events.h"
+#include "connect/connectors/iceberg/sink/change_events.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <string_view>
 
-#include "foundation/crypto/base64.h"
-#include "http/message.h"
-#include "services/connect/api/change_headers.h"
-#include "services/connect/api/value_text.h"
-#include "services/connectors/postgres/placeholder.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/message.h"
+#include "connect/api/change_headers.h"
+#include "connect/api/value_text.h"
+#include "connect/connectors/postgres/client/placeholder.h"
 
 namespace highwater::connect::iceberg {
 namespace {

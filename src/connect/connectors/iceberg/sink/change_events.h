@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
-#include "services/connectors/iceberg_table/rows.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
+#include "connect/connectors/iceberg/table/rows.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/iceberg/changes.h"
+#include "connect/connectors/iceberg/sink/changes.h"
 
 #include <algorithm>
 #include <set>
 #include <tuple>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/iceberg/stored_rows.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/iceberg/sink/stored_rows.h"
 
 namespace highwater::connect::iceberg {
 namespace {

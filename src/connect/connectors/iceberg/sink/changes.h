@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/connectors/iceberg/append.h"
-#include "services/connectors/iceberg_table/key_columns.h"
+#include "connect/connectors/iceberg/sink/append.h"
+#include "connect/connectors/iceberg/table/key_columns.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/iceberg/cloud_options.h"
+#include "connect/connectors/iceberg/sink/cloud_options.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <string_view>
 
-#include "foundation/json/json.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::iceberg {
 

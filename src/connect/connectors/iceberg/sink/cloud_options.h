@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "foundation/base/properties.h"
-#include "object_store/azure.h"
-#include "object_store/gcs.h"
+#include "common/foundation/base/properties.h"
+#include "common/object_store/azure.h"
+#include "common/object_store/gcs.h"
 
 namespace highwater::connect::iceberg {
 

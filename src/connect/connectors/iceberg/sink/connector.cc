@@ -1,10 +1,10 @@
 // Apache Iceberg's sink connector, for a REST catalog.
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg/rest_catalog.h"
-#include "services/connectors/iceberg/sink.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/sink/rest_catalog.h"
+#include "connect/connectors/iceberg/sink/sink.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/connectors/iceberg/data_files.h"
+#include "connect/connectors/iceberg/sink/data_files.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::iceberg {
 namespace {

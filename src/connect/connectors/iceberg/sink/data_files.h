@@ -9,8 +9,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/connectors/iceberg/catalog.h"
-#include "services/connectors/iceberg/file_layout.h"
+#include "connect/connectors/iceberg/sink/catalog.h"
+#include "connect/connectors/iceberg/sink/file_layout.h"
 
 namespace highwater::connect::iceberg {
 

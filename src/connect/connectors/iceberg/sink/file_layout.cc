@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/file_layout.h"
+#include "connect/connectors/iceberg/sink/file_layout.h"
 
 #include <fmt/core.h>
 
@@ -7,12 +7,12 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
+#include "connect/api/config.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "connect/connectors/iceberg/table/key_columns.h"
+#include "connect/connectors/iceberg/table/manifest.h"
 #include "serde/parquet/writer.h"
-#include "services/connectors/iceberg_table/key_columns.h"
-#include "services/connectors/iceberg_table/manifest.h"
 
 namespace highwater::connect::iceberg {
 

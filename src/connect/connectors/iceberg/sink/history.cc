@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/history.h"
+#include "connect/connectors/iceberg/sink/history.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <ranges>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/compress/decompressor.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/iceberg_table/manifest_entries.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/compress/decompressor.h"
+#include "connect/api/config.h"
+#include "connect/connectors/iceberg/table/manifest_entries.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/iceberg/catalog.h"
-#include "services/connectors/iceberg_table/manifest_list.h"
-#include "services/connectors/iceberg_table/offsets.h"
+#include "connect/connectors/iceberg/sink/catalog.h"
+#include "connect/connectors/iceberg/table/manifest_list.h"
+#include "connect/connectors/iceberg/table/offsets.h"
 
 namespace highwater::connect::iceberg {
 

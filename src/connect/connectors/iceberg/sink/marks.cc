@@ -1,10 +1,10 @@
-#include "services/connectors/iceberg/marks.h"
+#include "connect/connectors/iceberg/sink/marks.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/json/json.h"
-#include "services/connectors/iceberg/options.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/iceberg/sink/options.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,16 +1,16 @@
-#include "services/connectors/iceberg/options.h"
+#include "connect/connectors/iceberg/sink/options.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/regex/regex.h"
-#include "services/connectors/iceberg/file_layout.h"
-#include "services/connectors/iceberg/request_signer.h"
-#include "services/connectors/postgres/placeholder.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/connectors/iceberg/sink/file_layout.h"
+#include "connect/connectors/iceberg/sink/request_signer.h"
+#include "connect/connectors/postgres/client/placeholder.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::iceberg {
 namespace {

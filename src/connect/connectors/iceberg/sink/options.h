@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/config.h"
-#include "services/connectors/iceberg/change_events.h"
-#include "services/connectors/iceberg_table/partition_spec.h"
-#include "services/connectors/iceberg_table/rows.h"
+#include "connect/api/config.h"
+#include "connect/connectors/iceberg/sink/change_events.h"
+#include "connect/connectors/iceberg/table/partition_spec.h"
+#include "connect/connectors/iceberg/table/rows.h"
 
 namespace highwater::connect::iceberg {
 

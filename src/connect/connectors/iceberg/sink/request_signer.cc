@@ -1,10 +1,10 @@
-#include "services/connectors/iceberg/request_signer.h"
+#include "connect/connectors/iceberg/sink/request_signer.h"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "http/url.h"
+#include "common/http/url.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "object_store/credentials.h"
-#include "services/connect/api/connector.h"
+#include "common/object_store/credentials.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::iceberg {
 

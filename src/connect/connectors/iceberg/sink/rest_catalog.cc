@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/rest_catalog.h"
+#include "connect/connectors/iceberg/sink/rest_catalog.h"
 
 #include <fmt/core.h>
 
@@ -8,12 +8,12 @@
 #include <type_traits>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg/rest_session.h"
-#include "services/connectors/iceberg/storage.h"
-#include "services/connectors/iceberg_table/metadata.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/sink/rest_session.h"
+#include "connect/connectors/iceberg/sink/storage.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "services/connect/api/connector.h"
-#include "services/connectors/iceberg/catalog.h"
+#include "connect/api/connector.h"
+#include "connect/connectors/iceberg/sink/catalog.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/rest_session.h"
+#include "connect/connectors/iceberg/sink/rest_session.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <chrono>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "http/url.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg_table/metadata.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/url.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 namespace {

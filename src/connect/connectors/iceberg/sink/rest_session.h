@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/iceberg/request_signer.h"
-#include "services/connectors/web/target.h"
+#include "connect/connectors/iceberg/sink/request_signer.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::iceberg {
 

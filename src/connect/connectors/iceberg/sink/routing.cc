@@ -1,12 +1,12 @@
-#include "services/connectors/iceberg/routing.h"
+#include "connect/connectors/iceberg/sink/routing.h"
 
 #include <fmt/core.h>
 
 #include <set>
 
-#include "http/message.h"
-#include "services/connect/api/value_text.h"
-#include "services/connectors/iceberg/options.h"
+#include "common/http/message.h"
+#include "connect/api/value_text.h"
+#include "connect/connectors/iceberg/sink/options.h"
 
 namespace highwater::connect::iceberg {
 

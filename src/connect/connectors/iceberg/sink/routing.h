@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,14 +1,14 @@
-#include "services/connectors/iceberg/schema_changes.h"
+#include "connect/connectors/iceberg/sink/schema_changes.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/iceberg_table/evolution.h"
-#include "services/connectors/iceberg_table/key_columns.h"
-#include "services/connectors/iceberg_table/name_mapping.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/iceberg/table/evolution.h"
+#include "connect/connectors/iceberg/table/key_columns.h"
+#include "connect/connectors/iceberg/table/name_mapping.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg_table/metadata.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/sink.h"
+#include "connect/connectors/iceberg/sink/sink.h"
 
 #include <fmt/core.h>
 
@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg/routing.h"
-#include "services/connectors/iceberg/table_writer.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/sink/routing.h"
+#include "connect/connectors/iceberg/sink/table_writer.h"
 
 namespace highwater::connect::iceberg {
 namespace {

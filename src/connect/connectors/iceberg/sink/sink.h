@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "services/connect/api/table_sink.h"
-#include "services/connectors/iceberg/catalog.h"
+#include "connect/api/table_sink.h"
+#include "connect/connectors/iceberg/sink/catalog.h"
 
 namespace highwater::connect::iceberg {
 

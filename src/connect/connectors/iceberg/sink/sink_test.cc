@@ -1,6 +1,6 @@
 // Tasks, a consumer group and a catalog in memory, under seeded failures. The tables are partitioned by the records'
 // numbers, so their manifests tell which rows they have.
-#include "services/connectors/iceberg/sink.h"
+#include "connect/connectors/iceberg/sink/sink.h"
 
 #include <doctest/doctest.h>
 
@@ -10,16 +10,16 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/random.h"
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg/change_events.h"
-#include "services/connectors/iceberg/file_layout.h"
-#include "services/connectors/iceberg/marks.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg/stored_rows.h"
-#include "services/connectors/iceberg_table/avro_records.h"
-#include "services/connectors/iceberg_table/manifest_list.h"
-#include "services/connectors/iceberg_table/test_tables.h"
+#include "common/foundation/base/random.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/sink/change_events.h"
+#include "connect/connectors/iceberg/sink/file_layout.h"
+#include "connect/connectors/iceberg/sink/marks.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/sink/stored_rows.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
+#include "connect/connectors/iceberg/table/manifest_list.h"
+#include "connect/connectors/iceberg/table/test_tables.h"
 
 namespace highwater::connect::iceberg {
 namespace {

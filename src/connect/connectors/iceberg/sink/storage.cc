@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg/storage.h"
+#include "connect/connectors/iceberg/sink/storage.h"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -11,11 +11,11 @@
 #include <system_error>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "io/linux/descriptor.h"
-#include "services/connectors/iceberg/cloud_options.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/io/linux/descriptor.h"
+#include "connect/connectors/iceberg/sink/cloud_options.h"
+#include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::iceberg {
 namespace {

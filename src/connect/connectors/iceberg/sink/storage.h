@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "object_store/s3.h"
-#include "services/connect/api/connector.h"
+#include "common/object_store/s3.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/iceberg/stored_rows.h"
+#include "connect/connectors/iceberg/sink/stored_rows.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg_scan/table_snapshot.h"
-#include "services/connectors/iceberg_table/metadata.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/scan/table_snapshot.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 namespace {

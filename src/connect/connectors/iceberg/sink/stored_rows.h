@@ -9,8 +9,8 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/iceberg/catalog.h"
-#include "services/connectors/iceberg_table/schema.h"
+#include "connect/connectors/iceberg/sink/catalog.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
 

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/iceberg/table_writer.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/iceberg/sink/table_writer.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connectors/iceberg/table_writer.h"
+#include "connect/connectors/iceberg/sink/table_writer.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/iceberg/history.h"
-#include "services/connectors/iceberg/schema_changes.h"
-#include "services/connectors/iceberg_table/evolution.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/sink/history.h"
+#include "connect/connectors/iceberg/sink/schema_changes.h"
+#include "connect/connectors/iceberg/table/evolution.h"
 
 namespace highwater::connect::iceberg {
 namespace {

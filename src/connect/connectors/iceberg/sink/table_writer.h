@@ -10,12 +10,12 @@
 #include <string>
 #include <utility>
 
-#include "services/connect/api/table_sink.h"
-#include "services/connectors/iceberg/append.h"
-#include "services/connectors/iceberg/changes.h"
-#include "services/connectors/iceberg/marks.h"
-#include "services/connectors/iceberg/options.h"
-#include "services/connectors/iceberg_table/offsets.h"
+#include "connect/api/table_sink.h"
+#include "connect/connectors/iceberg/sink/append.h"
+#include "connect/connectors/iceberg/sink/changes.h"
+#include "connect/connectors/iceberg/sink/marks.h"
+#include "connect/connectors/iceberg/sink/options.h"
+#include "connect/connectors/iceberg/table/offsets.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/avro_records.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
 
 #include <utility>
 #include <vector>

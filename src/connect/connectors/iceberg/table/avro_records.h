@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include "connect/connectors/iceberg/table/schema.h"
 #include "serde/avro/container.h"
 #include "serde/avro/schema.h"
-#include "services/connectors/iceberg_table/schema.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/iceberg_table/defaults.h"
+#include "connect/connectors/iceberg/table/defaults.h"
 
 #include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "services/connectors/iceberg_table/scalars.h"
+#include "connect/connectors/iceberg/table/scalars.h"
 
 namespace highwater::connect::iceberg {
 namespace {

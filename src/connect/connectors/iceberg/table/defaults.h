@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "services/connectors/iceberg_table/schema.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
 

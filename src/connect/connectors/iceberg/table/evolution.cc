@@ -1,13 +1,13 @@
-#include "services/connectors/iceberg_table/evolution.h"
+#include "connect/connectors/iceberg/table/evolution.h"
 
 #include <algorithm>
 #include <optional>
 #include <span>
 #include <utility>
 
-#include "services/connect/api/record.h"
-#include "services/connectors/iceberg_table/logical_types.h"
-#include "services/connectors/iceberg_table/scalars.h"
+#include "connect/api/record.h"
+#include "connect/connectors/iceberg/table/logical_types.h"
+#include "connect/connectors/iceberg/table/scalars.h"
 
 namespace highwater::connect::iceberg {
 namespace {

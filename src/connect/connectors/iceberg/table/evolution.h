@@ -2,7 +2,7 @@
 // Iceberg's connector. New fields have no id. A record may still not fit, which RowConverter then reports.
 #pragma once
 
-#include "services/connectors/iceberg_table/rows.h"
+#include "connect/connectors/iceberg/table/rows.h"
 
 namespace highwater::connect::iceberg {
 

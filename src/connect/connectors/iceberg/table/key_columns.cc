@@ -1,12 +1,12 @@
-#include "services/connectors/iceberg_table/key_columns.h"
+#include "connect/connectors/iceberg/table/key_columns.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/iceberg_table/rows.h"
+#include "connect/connectors/iceberg/table/rows.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,9 +1,9 @@
-#include "services/connectors/iceberg_table/logical_types.h"
+#include "connect/connectors/iceberg/table/logical_types.h"
 
 #include <string_view>
 
+#include "connect/api/record.h"
 #include "serde/plain/avro_logical_type.h"
-#include "services/connect/api/record.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/manifest.h"
+#include "connect/connectors/iceberg/table/manifest.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <cmath>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
+#include "connect/connectors/iceberg/table/manifest_entries.h"
 #include "serde/avro/binary.h"
-#include "services/connectors/iceberg_table/avro_records.h"
-#include "services/connectors/iceberg_table/manifest_entries.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "connect/connectors/iceberg/table/manifest_list.h"
 #include "serde/avro/container.h"
-#include "services/connectors/iceberg_table/manifest_list.h"
 
 namespace highwater::connect::iceberg {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/iceberg_table/manifest_list.h"
+#include "connect/connectors/iceberg/table/manifest_list.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/iceberg_table/manifest_list.h"
+#include "connect/connectors/iceberg/table/manifest_list.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
 #include "serde/avro/binary.h"
-#include "services/connectors/iceberg_table/avro_records.h"
 
 namespace highwater::connect::iceberg {
 namespace {

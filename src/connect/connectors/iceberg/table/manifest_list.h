@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/iceberg_table/metadata.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 

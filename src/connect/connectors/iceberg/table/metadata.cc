@@ -1,12 +1,12 @@
-#include "services/connectors/iceberg_table/metadata.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "services/connectors/iceberg_table/partition_spec.h"
+#include "common/foundation/base/properties.h"
+#include "connect/connectors/iceberg/table/partition_spec.h"
 
 namespace highwater::connect::iceberg {
 

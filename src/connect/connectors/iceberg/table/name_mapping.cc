@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/name_mapping.h"
+#include "connect/connectors/iceberg/table/name_mapping.h"
 
 #include <algorithm>
 #include <utility>

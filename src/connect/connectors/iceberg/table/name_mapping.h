@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/iceberg_table/schema.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/offsets.h"
+#include "connect/connectors/iceberg/table/offsets.h"
 
 #include <fmt/core.h>
 
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/iceberg_table/metadata.h"
+#include "connect/connectors/iceberg/table/metadata.h"
 
 namespace highwater::connect::iceberg {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/partition_spec.h"
+#include "connect/connectors/iceberg/table/partition_spec.h"
 
 #include <fmt/core.h>
 
@@ -7,12 +7,12 @@
 #include <cstring>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/value_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
+#include "connect/api/value_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::iceberg {
 namespace {

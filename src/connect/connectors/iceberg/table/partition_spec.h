@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/iceberg_table/schema.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
 

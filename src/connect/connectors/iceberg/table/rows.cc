@@ -1,16 +1,16 @@
-#include "services/connectors/iceberg_table/rows.h"
+#include "connect/connectors/iceberg/table/rows.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
-#include "services/connectors/iceberg_table/logical_types.h"
-#include "services/connectors/iceberg_table/name_mapping.h"
-#include "services/connectors/iceberg_table/scalars.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
+#include "connect/connectors/iceberg/table/logical_types.h"
+#include "connect/connectors/iceberg/table/name_mapping.h"
+#include "connect/connectors/iceberg/table/scalars.h"
 
 namespace highwater::connect::iceberg {
 namespace {

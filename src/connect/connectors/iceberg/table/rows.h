@@ -12,8 +12,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "foundation/base/properties.h"
-#include "services/connectors/iceberg_table/schema.h"
+#include "common/foundation/base/properties.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
 

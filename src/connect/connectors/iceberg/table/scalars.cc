@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/scalars.h"
+#include "connect/connectors/iceberg/table/scalars.h"
 
 #include <highwater/serde/codec.h>
 
@@ -8,12 +8,12 @@
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/base64.h"
-#include "http/message.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/http/message.h"
+#include "connect/api/value_text.h"
+#include "connect/connectors/iceberg/table/logical_types.h"
 #include "serde/plain/iso_time.h"
-#include "services/connect/api/value_text.h"
-#include "services/connectors/iceberg_table/logical_types.h"
 
 namespace highwater::connect::iceberg {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/iceberg_table/schema.h"
+#include "connect/connectors/iceberg/table/schema.h"
 
 #include <fmt/core.h>
 #include <locale.h>
@@ -10,11 +10,11 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/iceberg_table/defaults.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
+#include "connect/connectors/iceberg/table/defaults.h"
 
 namespace highwater::connect::iceberg {
 namespace {

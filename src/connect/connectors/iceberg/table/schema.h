@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 #include "serde/parquet/schema.h"
 
 namespace highwater::connect::iceberg {

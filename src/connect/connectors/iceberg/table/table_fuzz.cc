@@ -1,11 +1,11 @@
 // An input is read as table metadata, as a manifest list and as a manifest. What is accepted can be written again.
 #include <string>
 
-#include "foundation/base/check.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/iceberg/table/manifest_entries.h"
+#include "connect/connectors/iceberg/table/offsets.h"
+#include "connect/connectors/iceberg/table/test_tables.h"
 #include "serde/avro/container.h"
-#include "services/connectors/iceberg_table/manifest_entries.h"
-#include "services/connectors/iceberg_table/offsets.h"
-#include "services/connectors/iceberg_table/test_tables.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

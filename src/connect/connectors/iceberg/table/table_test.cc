@@ -6,15 +6,15 @@
 #include <tuple>
 #include <utility>
 
-#include "services/connect/api/record.h"
-#include "services/connectors/iceberg_table/avro_records.h"
-#include "services/connectors/iceberg_table/defaults.h"
-#include "services/connectors/iceberg_table/evolution.h"
-#include "services/connectors/iceberg_table/key_columns.h"
-#include "services/connectors/iceberg_table/manifest_entries.h"
-#include "services/connectors/iceberg_table/offsets.h"
-#include "services/connectors/iceberg_table/scalars.h"
-#include "services/connectors/iceberg_table/test_tables.h"
+#include "connect/api/record.h"
+#include "connect/connectors/iceberg/table/avro_records.h"
+#include "connect/connectors/iceberg/table/defaults.h"
+#include "connect/connectors/iceberg/table/evolution.h"
+#include "connect/connectors/iceberg/table/key_columns.h"
+#include "connect/connectors/iceberg/table/manifest_entries.h"
+#include "connect/connectors/iceberg/table/offsets.h"
+#include "connect/connectors/iceberg/table/scalars.h"
+#include "connect/connectors/iceberg/table/test_tables.h"
 
 namespace highwater::connect::iceberg {
 namespace {

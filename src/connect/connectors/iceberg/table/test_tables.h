@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/iceberg_table/manifest.h"
+#include "connect/connectors/iceberg/table/manifest.h"
 
 namespace highwater::connect::iceberg {
 

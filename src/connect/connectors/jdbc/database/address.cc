@@ -1,13 +1,13 @@
-#include "services/connectors/jdbc/address.h"
+#include "connect/connectors/jdbc/database/address.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::jdbc {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/jdbc/mysql_address.h"
-#include "services/connectors/postgres/connection.h"
+#include "connect/connectors/jdbc/database/mysql_address.h"
+#include "connect/connectors/postgres/client/connection.h"
 
 namespace highwater::connect::jdbc {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc/address.h"
+#include "connect/connectors/jdbc/database/address.h"
 
 #include <doctest/doctest.h>
 

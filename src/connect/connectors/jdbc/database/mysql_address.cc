@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc/mysql_address.h"
+#include "connect/connectors/jdbc/database/mysql_address.h"
 
 #include <fmt/core.h>
 
@@ -6,11 +6,11 @@
 #include <map>
 #include <optional>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/regex/regex.h"
-#include "http/message.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/regex/regex.h"
+#include "common/http/message.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/jdbc/url.h"
-#include "services/connectors/mysql/connection.h"
-#include "services/connectors/mysql/tls_files.h"
+#include "connect/connectors/jdbc/database/url.h"
+#include "connect/connectors/mysql/client/connection.h"
+#include "connect/connectors/mysql/client/tls_files.h"
 
 namespace highwater::connect::jdbc {
 

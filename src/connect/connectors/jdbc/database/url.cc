@@ -1,14 +1,14 @@
-#include "services/connectors/jdbc/url.h"
+#include "connect/connectors/jdbc/database/url.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "http/url.h"
-#include "services/connectors/postgres/connection.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
+#include "common/http/url.h"
+#include "connect/connectors/postgres/client/connection.h"
 
 namespace highwater::connect::jdbc {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/base/result.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::jdbc {
 

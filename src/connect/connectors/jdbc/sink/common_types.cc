@@ -1,12 +1,12 @@
-#include "services/connectors/jdbc_sink/common_types.h"
+#include "connect/connectors/jdbc/sink/common_types.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/jdbc/url.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/database/url.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

@@ -1,7 +1,7 @@
 // The keys of Confluent's and Debezium's JDBC sinks.
-#include "services/connectors/jdbc_sink/options.h"
-#include "services/connectors/jdbc_sink/sink.h"
-#include "services/connectors/postgres/placeholder.h"
+#include "connect/connectors/jdbc/sink/options.h"
+#include "connect/connectors/jdbc/sink/sink.h"
+#include "connect/connectors/postgres/client/placeholder.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/dialect.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
 
 #include <fmt/core.h>
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/jdbc_sink/statement.h"
+#include "connect/connectors/jdbc/sink/statement.h"
 
 namespace highwater::connect::jdbc_sink {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/evolution.h"
+#include "connect/connectors/jdbc/sink/evolution.h"
 
 #include <fmt/core.h>
 

@@ -1,8 +1,8 @@
-#include "services/connectors/jdbc_sink/logical_types.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
 
 #include <array>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "services/connect/api/record.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::jdbc_sink {
 

@@ -6,14 +6,14 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/crc32c.h"
-#include "http/message.h"
-#include "services/connectors/jdbc_sink/common_types.h"
-#include "services/connectors/jdbc_sink/dialect.h"
-#include "services/connectors/jdbc_sink/mysql_sql.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/sink/common_types.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
+#include "connect/connectors/jdbc/sink/mysql_sql.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

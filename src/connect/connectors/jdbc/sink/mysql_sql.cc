@@ -1,14 +1,14 @@
-#include "services/connectors/jdbc_sink/mysql_sql.h"
+#include "connect/connectors/jdbc/sink/mysql_sql.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_sink/logical_types.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_sink::my {
 namespace {

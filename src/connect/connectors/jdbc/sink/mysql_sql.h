@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/jdbc_sink/evolution.h"
-#include "services/connectors/jdbc_sink/mysql_values.h"
-#include "services/connectors/jdbc_sink/statement.h"
+#include "connect/connectors/jdbc/sink/evolution.h"
+#include "connect/connectors/jdbc/sink/mysql_values.h"
+#include "connect/connectors/jdbc/sink/statement.h"
 
 namespace highwater::connect::jdbc_sink::my {
 

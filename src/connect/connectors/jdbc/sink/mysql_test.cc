@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "services/connectors/jdbc_sink/common_types.h"
-#include "services/connectors/jdbc_sink/mysql_sql.h"
+#include "connect/connectors/jdbc/sink/common_types.h"
+#include "connect/connectors/jdbc/sink/mysql_sql.h"
 
 namespace highwater::connect::jdbc_sink::my {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/mysql_values.h"
+#include "connect/connectors/jdbc/sink/mysql_values.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -10,12 +10,12 @@
 #include <limits>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_sink/logical_types.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_sink::my {
 namespace {

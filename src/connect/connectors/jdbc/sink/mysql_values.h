@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/api/record.h"
-#include "services/connectors/jdbc_sink/options.h"
+#include "connect/api/record.h"
+#include "connect/connectors/jdbc/sink/options.h"
 
 namespace highwater::connect::jdbc_sink::my {
 

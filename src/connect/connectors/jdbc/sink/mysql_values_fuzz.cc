@@ -3,10 +3,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/regex/regex.h"
-#include "services/connectors/jdbc_sink/mysql_values.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/connectors/jdbc/sink/mysql_values.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

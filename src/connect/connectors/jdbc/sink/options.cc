@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/options.h"
+#include "connect/connectors/jdbc/sink/options.h"
 
 #include <fmt/core.h>
 

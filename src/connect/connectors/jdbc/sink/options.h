@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/jdbc/address.h"
-#include "services/datetime/time_zone.h"
+#include "connect/connectors/jdbc/database/address.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::connect::jdbc_sink {
 

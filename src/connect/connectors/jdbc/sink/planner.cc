@@ -1,11 +1,11 @@
-#include "services/connectors/jdbc_sink/planner.h"
+#include "connect/connectors/jdbc/sink/planner.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/jdbc_sink/statement.h"
+#include "connect/connectors/jdbc/sink/statement.h"
 
 namespace highwater::connect::jdbc_sink {
 

@@ -9,13 +9,13 @@
 #include <set>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/jdbc_sink/common_types.h"
-#include "services/connectors/jdbc_sink/dialect.h"
-#include "services/connectors/jdbc_sink/postgres_sql.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/sink/common_types.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
+#include "connect/connectors/jdbc/sink/postgres_sql.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

@@ -1,8 +1,8 @@
-#include "services/connectors/jdbc_sink/postgres_sql.h"
+#include "connect/connectors/jdbc/sink/postgres_sql.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::jdbc_sink::pg {
 namespace {

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "services/connectors/jdbc_sink/postgres_sql.h"
+#include "connect/connectors/jdbc/sink/postgres_sql.h"
 
 namespace highwater::connect::jdbc_sink::pg {
 namespace {

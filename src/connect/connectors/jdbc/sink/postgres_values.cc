@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/postgres_values.h"
+#include "connect/connectors/jdbc/sink/postgres_values.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -9,11 +9,11 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/jdbc_sink/logical_types.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_sink::pg {
 namespace {

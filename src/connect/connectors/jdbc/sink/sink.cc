@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/sink.h"
+#include "connect/connectors/jdbc/sink/sink.h"
 
 #include <fmt/core.h>
 
@@ -7,11 +7,11 @@
 #include <deque>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connect/api/table_sink.h"
-#include "services/connectors/jdbc_sink/dialect.h"
-#include "services/connectors/jdbc_sink/planner.h"
-#include "services/connectors/jdbc_sink/waiting_changes.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/table_sink.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
+#include "connect/connectors/jdbc/sink/planner.h"
+#include "connect/connectors/jdbc/sink/waiting_changes.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

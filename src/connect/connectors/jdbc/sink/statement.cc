@@ -1,15 +1,15 @@
-#include "services/connectors/jdbc_sink/statement.h"
+#include "connect/connectors/jdbc/sink/statement.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "http/message.h"
-#include "services/connectors/jdbc_sink/dialect.h"
-#include "services/connectors/postgres/placeholder.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
+#include "connect/connectors/postgres/client/placeholder.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {

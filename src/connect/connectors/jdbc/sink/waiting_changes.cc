@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_sink/waiting_changes.h"
+#include "connect/connectors/jdbc/sink/waiting_changes.h"
 
 #include <algorithm>
 #include <deque>

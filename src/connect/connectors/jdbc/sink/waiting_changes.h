@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/jdbc_sink/statement.h"
+#include "connect/connectors/jdbc/sink/statement.h"
 
 namespace highwater::connect::jdbc_sink {
 

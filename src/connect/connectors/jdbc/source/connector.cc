@@ -1,7 +1,7 @@
 // The keys of Confluent's JDBC source.
-#include "services/connectors/jdbc_source/options.h"
-#include "services/connectors/jdbc_source/position.h"
-#include "services/connectors/jdbc_source/source.h"
+#include "connect/connectors/jdbc/source/options.h"
+#include "connect/connectors/jdbc/source/position.h"
+#include "connect/connectors/jdbc/source/source.h"
 
 namespace highwater::connect {
 namespace {

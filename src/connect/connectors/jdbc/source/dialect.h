@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "services/connectors/jdbc_source/table_reader.h"
+#include "connect/connectors/jdbc/source/table_reader.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,8 +1,8 @@
-#include "services/connectors/jdbc_source/hidden_rows.h"
+#include "connect/connectors/jdbc/source/hidden_rows.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

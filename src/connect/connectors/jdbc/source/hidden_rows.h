@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "services/connectors/jdbc_source/options.h"
+#include "connect/connectors/jdbc/source/options.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/jdbc_source/late_commits.h"
+#include "connect/connectors/jdbc/source/late_commits.h"
 
 #include <fmt/core.h>
 
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/jdbc_source/position.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/jdbc/source/position.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,14 +1,14 @@
-#include "services/connectors/jdbc_source/mysql_catalog.h"
+#include "connect/connectors/jdbc/source/mysql_catalog.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/crc32c.h"
-#include "http/message.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/http/message.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/jdbc_source/options.h"
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "connect/connectors/jdbc/source/options.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_source/mysql_columns.h"
+#include "connect/connectors/jdbc/source/mysql_columns.h"
 
 #include <cstdint>
 

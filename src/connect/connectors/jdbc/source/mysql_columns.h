@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/connectors/jdbc_source/row_format.h"
+#include "connect/connectors/jdbc/source/row_format.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_source/dialect.h"
-#include "services/connectors/jdbc_source/mysql_catalog.h"
-#include "services/connectors/jdbc_source/mysql_columns.h"
-#include "services/connectors/jdbc_source/mysql_order.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/source/dialect.h"
+#include "connect/connectors/jdbc/source/mysql_catalog.h"
+#include "connect/connectors/jdbc/source/mysql_columns.h"
+#include "connect/connectors/jdbc/source/mysql_order.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

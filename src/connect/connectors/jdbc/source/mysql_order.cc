@@ -1,14 +1,14 @@
-#include "services/connectors/jdbc_source/mysql_order.h"
+#include "connect/connectors/jdbc/source/mysql_order.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_source/mysql_columns.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/postgres/time_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/source/mysql_columns.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/postgres/client/time_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -7,8 +7,8 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/jdbc_source/recent_rows.h"
-#include "services/connectors/jdbc_source/row_order.h"
+#include "connect/connectors/jdbc/source/recent_rows.h"
+#include "connect/connectors/jdbc/source/row_order.h"
 
 namespace highwater::connect::jdbc_source {
 

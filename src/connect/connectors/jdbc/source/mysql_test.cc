@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "services/connectors/jdbc_source/recent_rows.h"
-#include "services/connectors/jdbc_source/row_format.h"
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "connect/connectors/jdbc/source/recent_rows.h"
+#include "connect/connectors/jdbc/source/row_format.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

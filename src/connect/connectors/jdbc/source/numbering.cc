@@ -1,9 +1,9 @@
-#include "services/connectors/jdbc_source/numbering.h"
+#include "connect/connectors/jdbc/source/numbering.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_source/options.h"
+#include "connect/connectors/jdbc/source/options.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

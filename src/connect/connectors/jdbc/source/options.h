@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "services/connectors/jdbc/address.h"
-#include "services/datetime/time_zone.h"
+#include "common/foundation/regex/regex.h"
+#include "connect/connectors/jdbc/database/address.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::connect::jdbc_source {
 

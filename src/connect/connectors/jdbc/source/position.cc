@@ -1,6 +1,6 @@
-#include "services/connectors/jdbc_source/position.h"
+#include "connect/connectors/jdbc/source/position.h"
 
-#include "services/datetime/calendar.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
 

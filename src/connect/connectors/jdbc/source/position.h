@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/result.h"
-#include "foundation/json/json.h"
+#include "common/foundation/base/result.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/jdbc_source/postgres_catalog.h"
+#include "connect/connectors/jdbc/source/postgres_catalog.h"
 
 #include <fmt/core.h>
 
 #include <set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/jdbc_source/late_commits.h"
-#include "services/connectors/jdbc_source/row_format.h"
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "connect/connectors/jdbc/source/late_commits.h"
+#include "connect/connectors/jdbc/source/row_format.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 
 namespace highwater::connect::jdbc_source {
 

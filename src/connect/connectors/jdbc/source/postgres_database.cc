@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_source/dialect.h"
-#include "services/connectors/jdbc_source/hidden_rows.h"
-#include "services/connectors/jdbc_source/numbering.h"
-#include "services/connectors/jdbc_source/postgres_catalog.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/source/dialect.h"
+#include "connect/connectors/jdbc/source/hidden_rows.h"
+#include "connect/connectors/jdbc/source/numbering.h"
+#include "connect/connectors/jdbc/source/postgres_catalog.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

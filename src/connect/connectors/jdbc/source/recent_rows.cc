@@ -1,13 +1,13 @@
-#include "services/connectors/jdbc_source/recent_rows.h"
+#include "connect/connectors/jdbc/source/recent_rows.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <span>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

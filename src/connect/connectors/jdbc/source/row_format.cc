@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_source/row_format.h"
+#include "connect/connectors/jdbc/source/row_format.h"
 
 #include <fmt/core.h>
 
@@ -6,12 +6,12 @@
 #include <map>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/jdbc_source/position.h"
-#include "services/connectors/postgres/bytea_text.h"
-#include "services/connectors/postgres/time_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/source/position.h"
+#include "connect/connectors/postgres/client/bytea_text.h"
+#include "connect/connectors/postgres/client/time_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

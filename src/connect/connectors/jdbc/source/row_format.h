@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/jdbc_source/options.h"
+#include "connect/connectors/jdbc/source/options.h"
 
 namespace highwater::connect::jdbc_source {
 

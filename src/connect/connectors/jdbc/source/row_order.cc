@@ -1,14 +1,14 @@
-#include "services/connectors/jdbc_source/row_order.h"
+#include "connect/connectors/jdbc/source/row_order.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/postgres/time_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/postgres/client/time_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -6,8 +6,8 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/jdbc_source/position.h"
-#include "services/connectors/jdbc_source/row_format.h"
+#include "connect/connectors/jdbc/source/position.h"
+#include "connect/connectors/jdbc/source/row_format.h"
 
 namespace highwater::connect::jdbc_source {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

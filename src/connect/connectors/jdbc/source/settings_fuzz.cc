@@ -3,9 +3,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "services/connectors/jdbc/address.h"
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/jdbc/database/address.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

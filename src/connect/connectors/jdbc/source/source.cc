@@ -1,4 +1,4 @@
-#include "services/connectors/jdbc_source/source.h"
+#include "connect/connectors/jdbc/source/source.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <chrono>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "services/connectors/jdbc_source/dialect.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "connect/connectors/jdbc/source/dialect.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

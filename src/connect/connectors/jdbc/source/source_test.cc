@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "services/connectors/jdbc_source/late_commits.h"
-#include "services/connectors/jdbc_source/row_order.h"
+#include "connect/connectors/jdbc/source/late_commits.h"
+#include "connect/connectors/jdbc/source/row_order.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

@@ -1,11 +1,11 @@
-#include "services/connectors/jdbc_source/table_reader.h"
+#include "connect/connectors/jdbc/source/table_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {

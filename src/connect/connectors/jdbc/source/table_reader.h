@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/jdbc_source/row_order.h"
-#include "services/connectors/jdbc_source/row_samples.h"
+#include "connect/connectors/jdbc/source/row_order.h"
+#include "connect/connectors/jdbc/source/row_samples.h"
 
 namespace highwater::connect::jdbc_source {
 

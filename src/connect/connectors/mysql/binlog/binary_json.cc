@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
-#include "services/connectors/mysql_binlog/cell.h"
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/json_scalar.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/mysql/binlog/cell.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/json_scalar.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/connectors/mysql_binlog/cell_reader.h"
+#include "connect/connectors/mysql/binlog/cell_reader.h"
 
 #include <array>
 #include <bit>
 #include <cstdlib>
 
-#include "services/connectors/mysql_binlog/decimal.h"
+#include "connect/connectors/mysql/binlog/decimal.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "services/connectors/mysql_binlog/cell.h"
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/table_map.h"
+#include "connect/connectors/mysql/binlog/cell.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/table_map.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_binlog/compression.h"
+#include "connect/connectors/mysql/binlog/compression.h"
 
 #include <fmt/core.h>
 #include <zlib.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/event.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/event.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_binlog/decimal.h"
+#include "connect/connectors/mysql/binlog/decimal.h"
 
 #include <algorithm>
 #include <array>

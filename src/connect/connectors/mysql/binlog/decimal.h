@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "services/connectors/mysql_binlog/cell.h"
+#include "connect/connectors/mysql/binlog/cell.h"
 
 namespace highwater::connect::mysql_binlog {
 

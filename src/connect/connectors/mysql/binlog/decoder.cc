@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_binlog/decoder.h"
+#include "connect/connectors/mysql/binlog/decoder.h"
 
 #include <fmt/core.h>
 #include <isa-l/crc.h>
@@ -9,10 +9,10 @@
 #include <unordered_map>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_binlog/compression.h"
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/event_bodies.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/binlog/compression.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/event_bodies.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -10,8 +10,8 @@
 #include <memory>
 #include <string_view>
 
-#include "foundation/base/result.h"
-#include "services/connectors/mysql_binlog/event.h"
+#include "common/foundation/base/result.h"
+#include "connect/connectors/mysql/binlog/event.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -1,10 +1,10 @@
-#include "services/connectors/mysql_binlog/decoder.h"
+#include "connect/connectors/mysql/binlog/decoder.h"
 
 #include <doctest/doctest.h>
 
 #include <bit>
 
-#include "services/connectors/mysql_binlog/test_binlog.h"
+#include "connect/connectors/mysql/binlog/test_binlog.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <variant>
 
-#include "services/connectors/mysql_binlog/gtid.h"
-#include "services/connectors/mysql_binlog/table_map.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
+#include "connect/connectors/mysql/binlog/table_map.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_binlog/event_bodies.h"
+#include "connect/connectors/mysql/binlog/event_bodies.h"
 
 #include <algorithm>
 

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/event.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/event.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -1,5 +1,5 @@
 // Input: events, one after another. The seeds lack checksums, so that a changed event is still parsed.
-#include "services/connectors/mysql_binlog/test_binlog.h"
+#include "connect/connectors/mysql/binlog/test_binlog.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

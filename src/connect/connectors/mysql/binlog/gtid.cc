@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_binlog/gtid.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
 
 #include <fmt/core.h>
 
@@ -8,10 +8,10 @@
 #include <optional>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mysql_binlog/cursor.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

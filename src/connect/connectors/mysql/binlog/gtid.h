@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "foundation/base/result.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::connect::mysql_binlog {
 

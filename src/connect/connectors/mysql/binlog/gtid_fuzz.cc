@@ -1,8 +1,8 @@
 // Input: a GTID set, as text or in MySQL's binary form.
 #include <string>
 
-#include "foundation/base/check.h"
-#include "services/connectors/mysql_binlog/gtid.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,8 +1,8 @@
-#include "services/connectors/mysql_binlog/gtid.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
 
 #include <doctest/doctest.h>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

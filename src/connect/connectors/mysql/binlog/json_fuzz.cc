@@ -1,6 +1,6 @@
 // Input: the length of the changes in one byte, the changes, and a binary JSON document.
-#include "foundation/base/check.h"
-#include "services/connectors/mysql_binlog/test_binlog.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/mysql/binlog/test_binlog.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_binlog/json_scalar.h"
+#include "connect/connectors/mysql/binlog/json_scalar.h"
 
 #include <fmt/core.h>
 
@@ -7,9 +7,9 @@
 #include <cmath>
 #include <iterator>
 
-#include "foundation/crypto/base64.h"
-#include "services/connectors/mysql_binlog/cell_reader.h"
-#include "services/connectors/mysql_binlog/decimal.h"
+#include "common/foundation/crypto/base64.h"
+#include "connect/connectors/mysql/binlog/cell_reader.h"
+#include "connect/connectors/mysql/binlog/decimal.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/mysql_binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <sstream>
 
-#include "foundation/json/json.h"
-#include "services/connectors/mysql_binlog/test_binlog.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/mysql/binlog/test_binlog.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -1,14 +1,14 @@
-#include "services/connectors/mysql_binlog/row_reader.h"
+#include "connect/connectors/mysql/binlog/row_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_binlog/cell_reader.h"
-#include "services/connectors/mysql_binlog/compression.h"
-#include "services/connectors/mysql_binlog/cursor.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/binlog/cell_reader.h"
+#include "connect/connectors/mysql/binlog/compression.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
 
 namespace highwater::connect::mysql_binlog {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/connectors/mysql_binlog/cell.h"
-#include "services/connectors/mysql_binlog/event.h"
+#include "common/foundation/base/result.h"
+#include "connect/connectors/mysql/binlog/cell.h"
+#include "connect/connectors/mysql/binlog/event.h"
 
 namespace highwater::connect::mysql_binlog {
 

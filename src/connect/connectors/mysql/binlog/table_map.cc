@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_binlog/table_map.h"
+#include "connect/connectors/mysql/binlog/table_map.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <span>
 
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/decimal.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/decimal.h"
 
 namespace highwater::connect::mysql_binlog {
 namespace {

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_binlog/cursor.h"
-#include "services/connectors/mysql_binlog/decoder.h"
-#include "services/connectors/mysql_binlog/row_reader.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/binlog/cursor.h"
+#include "connect/connectors/mysql/binlog/decoder.h"
+#include "connect/connectors/mysql/binlog/row_reader.h"
 
 namespace highwater::connect::mysql_binlog {
 

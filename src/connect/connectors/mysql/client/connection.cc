@@ -1,4 +1,4 @@
-#include "services/connectors/mysql/connection.h"
+#include "connect/connectors/mysql/client/connection.h"
 
 #include <fmt/core.h>
 #include <poll.h>
@@ -7,10 +7,10 @@
 #include <charconv>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
-#include "services/connectors/mysql/session.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
+#include "connect/connectors/mysql/client/session.h"
 
 namespace highwater::connect::mysql {
 namespace {

@@ -1,5 +1,5 @@
 // tests/blackbox/mysql_connection_test.py starts the servers, and runs the cases that are skipped without them.
-#include "services/connectors/mysql/connection.h"
+#include "connect/connectors/mysql/client/connection.h"
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
@@ -7,10 +7,10 @@
 
 #include <cstdlib>
 
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql/test_context.h"
-#include "services/connectors/mysql_binlog/decoder.h"
-#include "services/connectors/mysql_binlog/row_reader.h"
+#include "connect/connectors/mysql/binlog/decoder.h"
+#include "connect/connectors/mysql/binlog/row_reader.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/client/test_context.h"
 
 namespace highwater::connect::mysql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql/packet_buffer.h"
+#include "connect/connectors/mysql/client/packet_buffer.h"
 
 #include <algorithm>
 #include <cstring>

@@ -1,11 +1,11 @@
-#include "services/connectors/mysql/packet_buffer.h"
+#include "connect/connectors/mysql/client/packet_buffer.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/random.h"
+#include "common/foundation/base/random.h"
 
 namespace highwater::connect::mysql {
 namespace {

@@ -1,6 +1,6 @@
-#include "services/connectors/mysql/quoting.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
-#include "foundation/base/bytes.h"
+#include "common/foundation/base/bytes.h"
 
 namespace highwater::connect::mysql {
 namespace {

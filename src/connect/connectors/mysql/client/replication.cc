@@ -7,10 +7,10 @@
 #include <chrono>
 #include <limits>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/connection.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql/session.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/connection.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/client/session.h"
 
 namespace highwater::connect::mysql {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql/session.h"
+#include "connect/connectors/mysql/client/session.h"
 
 #include <dlfcn.h>
 #include <errmsg.h>
@@ -16,8 +16,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "foundation/base/system_files.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/system_files.h"
+#include "common/foundation/base/utf8.h"
 
 // With these, the header shows the type of the TLS state.
 #define HAVE_TLS

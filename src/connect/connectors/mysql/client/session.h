@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/mysql/connection.h"
-#include "services/connectors/mysql/packet_buffer.h"
+#include "connect/connectors/mysql/client/connection.h"
+#include "connect/connectors/mysql/client/packet_buffer.h"
 
 namespace highwater::connect::mysql {
 

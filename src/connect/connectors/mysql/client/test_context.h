@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::mysql {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql/tls_files.h"
+#include "connect/connectors/mysql/client/tls_files.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "foundation/base/try.h"
-#include "io/tls/client_pem.h"
+#include "common/foundation/base/try.h"
+#include "common/io/tls/client_pem.h"
 
 namespace highwater::connect::mysql {
 

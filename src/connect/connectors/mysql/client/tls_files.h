@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/mysql/connection.h"
+#include "connect/connectors/mysql/client/connection.h"
 
 namespace highwater::connect::mysql {
 

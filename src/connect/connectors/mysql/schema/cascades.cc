@@ -1,11 +1,11 @@
-#include "services/connectors/mysql_schema/cascades.h"
+#include "connect/connectors/mysql/schema/cascades.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "services/connectors/mysql_schema/column_parser.h"
-#include "services/connectors/mysql_schema/names.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/column_parser.h"
+#include "connect/connectors/mysql/schema/names.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/mysql_schema/catalog.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 namespace highwater::connect::mysql_schema {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_schema/catalog.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 #include <algorithm>
 #include <cstddef>
 
-#include "services/connectors/mysql_schema/names.h"
-#include "services/connectors/mysql_schema/other_statements.h"
-#include "services/connectors/mysql_schema/table_edit.h"
-#include "services/connectors/mysql_schema/table_parser.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/names.h"
+#include "connect/connectors/mysql/schema/other_statements.h"
+#include "connect/connectors/mysql/schema/table_edit.h"
+#include "connect/connectors/mysql/schema/table_parser.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/connectors/mysql_schema/table.h"
+#include "common/foundation/base/result.h"
+#include "connect/connectors/mysql/schema/table.h"
 
 namespace highwater::connect::mysql_schema {
 

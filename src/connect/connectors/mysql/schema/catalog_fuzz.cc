@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_schema/table_changes.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/schema/table_changes.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

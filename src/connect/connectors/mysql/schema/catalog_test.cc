@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/catalog.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/mysql_schema/table_changes.h"
+#include "connect/connectors/mysql/schema/table_changes.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/column_parser.h"
+#include "connect/connectors/mysql/schema/column_parser.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "services/connectors/mysql_schema/names.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

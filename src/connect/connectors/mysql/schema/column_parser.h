@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "services/connectors/mysql_schema/table.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/table.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_schema {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/names.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 #include <locale.h>
 #include <wctype.h>
@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_schema/table.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/schema/table.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/other_statements.h"
+#include "connect/connectors/mysql/schema/other_statements.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/mysql_schema/names.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

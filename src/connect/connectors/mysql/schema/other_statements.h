@@ -1,8 +1,8 @@
 // Classifies the statements that define no table: transaction control, data changes and administration.
 #pragma once
 
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_schema {
 

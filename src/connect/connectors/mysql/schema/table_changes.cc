@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/table_changes.h"
+#include "connect/connectors/mysql/schema/table_changes.h"
 
 #include <cstddef>
 #include <cstdint>

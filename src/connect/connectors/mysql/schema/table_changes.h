@@ -8,8 +8,8 @@
 #include <span>
 #include <string>
 
-#include "foundation/json/json.h"
-#include "services/connectors/mysql_schema/catalog.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 namespace highwater::connect::mysql_schema {
 

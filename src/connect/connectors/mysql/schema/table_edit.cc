@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_schema/table_edit.h"
+#include "connect/connectors/mysql/schema/table_edit.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_schema/names.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

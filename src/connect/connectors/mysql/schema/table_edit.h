@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_schema/column_parser.h"
-#include "services/connectors/mysql_schema/table.h"
+#include "common/foundation/base/result.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/schema/column_parser.h"
+#include "connect/connectors/mysql/schema/table.h"
 
 namespace highwater::connect::mysql_schema {
 

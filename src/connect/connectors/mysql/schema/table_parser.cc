@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_schema/table_parser.h"
+#include "connect/connectors/mysql/schema/table_parser.h"
 
 #include <cstddef>
 #include <string>
@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/mysql_schema/names.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

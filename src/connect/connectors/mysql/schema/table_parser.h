@@ -2,8 +2,8 @@
 // cursor. A clause that is not known is an error, because it may change the columns.
 #pragma once
 
-#include "services/connectors/mysql_schema/table_edit.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/table_edit.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_schema {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_schema/tokens.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mysql_schema/names.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_schema {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/mysql_schema/catalog.h"
+#include "connect/connectors/mysql/schema/catalog.h"
 
 namespace highwater::connect::mysql_schema {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/cascades.h"
+#include "connect/connectors/mysql/source/cascades.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <tuple>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_schema/names.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

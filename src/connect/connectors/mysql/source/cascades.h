@@ -7,9 +7,9 @@
 #include <set>
 #include <vector>
 
-#include "services/connectors/mysql_binlog/row_reader.h"
-#include "services/connectors/mysql_schema/cascades.h"
-#include "services/connectors/mysql_source/schemas.h"
+#include "connect/connectors/mysql/binlog/row_reader.h"
+#include "connect/connectors/mysql/schema/cascades.h"
+#include "connect/connectors/mysql/source/schemas.h"
 
 namespace highwater::connect::mysql_source {
 

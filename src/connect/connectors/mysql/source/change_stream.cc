@@ -1,15 +1,15 @@
-#include "services/connectors/mysql_source/change_stream.h"
+#include "connect/connectors/mysql/source/change_stream.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <chrono>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_source/schema_changes.h"
-#include "services/connectors/mysql_source/snapshot.h"
-#include "services/connectors/mysql_source/unlogged_rows.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/source/schema_changes.h"
+#include "connect/connectors/mysql/source/snapshot.h"
+#include "connect/connectors/mysql/source/unlogged_rows.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -10,11 +10,11 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/connectors/capture/metadata_records.h"
-#include "services/connectors/mysql_binlog/row_reader.h"
-#include "services/connectors/mysql_source/incremental_snapshot.h"
-#include "services/connectors/mysql_source/logged_statements.h"
-#include "services/connectors/mysql_source/transaction_reader.h"
+#include "connect/connectors/capture/metadata_records.h"
+#include "connect/connectors/mysql/binlog/row_reader.h"
+#include "connect/connectors/mysql/source/incremental_snapshot.h"
+#include "connect/connectors/mysql/source/logged_statements.h"
+#include "connect/connectors/mysql/source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
 

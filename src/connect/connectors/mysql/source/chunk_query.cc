@@ -1,16 +1,16 @@
-#include "services/connectors/mysql_source/chunk_query.h"
+#include "connect/connectors/mysql/source/chunk_query.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/base64.h"
-#include "foundation/crypto/crc32c.h"
-#include "http/message.h"
-#include "services/connectors/capture/table.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/base64.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/http/message.h"
+#include "connect/connectors/capture/table.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

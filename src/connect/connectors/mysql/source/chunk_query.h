@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/mysql_source/server.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/mysql/source/server.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/chunk_reader.h"
+#include "connect/connectors/mysql/source/chunk_reader.h"
 
 #include <atomic>
 #include <future>

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "services/connectors/mysql_source/chunk_query.h"
+#include "connect/connectors/mysql/source/chunk_query.h"
 
 namespace highwater::connect::mysql_source {
 

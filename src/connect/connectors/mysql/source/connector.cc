@@ -1,9 +1,9 @@
 // The keys of Debezium's MySQL and MariaDB connectors, from release 0.9 to 3.3.
-#include "foundation/base/try.h"
-#include "services/connectors/capture/keys.h"
-#include "services/connectors/mysql_source/options.h"
-#include "services/connectors/mysql_source/position.h"
-#include "services/connectors/mysql_source/source.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/capture/keys.h"
+#include "connect/connectors/mysql/source/options.h"
+#include "connect/connectors/mysql/source/position.h"
+#include "connect/connectors/mysql/source/source.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/connectors/mysql_source/definition_check.h"
+#include "connect/connectors/mysql/source/definition_check.h"
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_schema/names.h"
-#include "services/connectors/mysql_source/transaction_reader.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/schema/names.h"
+#include "connect/connectors/mysql/source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

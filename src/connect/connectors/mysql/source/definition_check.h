@@ -8,8 +8,8 @@
 #include <span>
 #include <utility>
 
-#include "services/connectors/mysql_source/definitions.h"
-#include "services/connectors/mysql_source/temporary_tables.h"
+#include "connect/connectors/mysql/source/definitions.h"
+#include "connect/connectors/mysql/source/temporary_tables.h"
 
 namespace highwater::connect::mysql_source {
 

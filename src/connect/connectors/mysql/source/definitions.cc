@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/definitions.h"
+#include "connect/connectors/mysql/source/definitions.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_source/transaction_reader.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mysql_source/server.h"
+#include "connect/connectors/mysql/source/server.h"
 
 namespace highwater::connect::mysql_source {
 

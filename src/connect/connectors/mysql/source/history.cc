@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_source/history.h"
+#include "connect/connectors/mysql/source/history.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/capture/envelope.h"
-#include "services/connectors/mysql_schema/table_changes.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/capture/envelope.h"
+#include "connect/connectors/mysql/schema/table_changes.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -9,9 +9,9 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/mysql_schema/cascades.h"
-#include "services/connectors/mysql_source/history_record.h"
-#include "services/connectors/mysql_source/options.h"
+#include "connect/connectors/mysql/schema/cascades.h"
+#include "connect/connectors/mysql/source/history_record.h"
+#include "connect/connectors/mysql/source/options.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/history_record.h"
+#include "connect/connectors/mysql/source/history_record.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <charconv>
 #include <ranges>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::connect::mysql_source {
 

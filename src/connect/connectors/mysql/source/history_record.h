@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_source/position.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/source/position.h"
 
 namespace highwater::connect::mysql_source {
 

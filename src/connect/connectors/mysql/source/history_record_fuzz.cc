@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "services/connectors/mysql_source/history_record.h"
+#include "common/foundation/base/check.h"
+#include "connect/connectors/mysql/source/history_record.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

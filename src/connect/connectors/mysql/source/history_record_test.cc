@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/history_record.h"
+#include "connect/connectors/mysql/source/history_record.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/incremental_snapshot.h"
+#include "connect/connectors/mysql/source/incremental_snapshot.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <array>
 #include <iterator>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

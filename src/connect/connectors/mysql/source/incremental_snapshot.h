@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/capture/signal_topic.h"
-#include "services/connectors/mysql_source/chunk_reader.h"
-#include "services/connectors/mysql_source/schemas.h"
+#include "connect/connectors/capture/signal_topic.h"
+#include "connect/connectors/mysql/source/chunk_reader.h"
+#include "connect/connectors/mysql/source/schemas.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/mysql_source/labels.h"
+#include "connect/connectors/mysql/source/labels.h"
 
 #include <fmt/core.h>
 
 #include <cstdint>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/log_reader.h"
+#include "connect/connectors/mysql/source/log_reader.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/crypto/crc32c.h"
-#include "foundation/crypto/secrets.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/secrets.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

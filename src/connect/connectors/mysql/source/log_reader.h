@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/mysql_binlog/decoder.h"
-#include "services/connectors/mysql_source/server.h"
+#include "connect/connectors/mysql/binlog/decoder.h"
+#include "connect/connectors/mysql/source/server.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_source/logged_statements.h"
+#include "connect/connectors/mysql/source/logged_statements.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_schema/names.h"
-#include "services/connectors/mysql_schema/tokens.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/schema/names.h"
+#include "connect/connectors/mysql/schema/tokens.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mysql_source/cascades.h"
+#include "connect/connectors/mysql/source/cascades.h"
 
 namespace highwater::connect::mysql_source {
 

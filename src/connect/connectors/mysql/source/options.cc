@@ -1,9 +1,9 @@
-#include "services/connectors/mysql_source/options.h"
+#include "connect/connectors/mysql/source/options.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/capture/options.h"
-#include "services/connectors/mysql/connection.h"
-#include "services/connectors/mysql_schema/table.h"
-#include "services/connectors/mysql_types/column_type.h"
+#include "connect/connectors/capture/options.h"
+#include "connect/connectors/mysql/client/connection.h"
+#include "connect/connectors/mysql/schema/table.h"
+#include "connect/connectors/mysql/types/column_type.h"
 
 namespace highwater::connect::mysql_source {
 

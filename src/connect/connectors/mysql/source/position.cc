@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/position.h"
+#include "connect/connectors/mysql/source/position.h"
 
 #include <fmt/core.h>
 
 #include <tuple>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "foundation/crypto/crc32c.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "foundation/json/json.h"
-#include "services/connectors/mysql_binlog/gtid.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/schema_changes.h"
+#include "connect/connectors/mysql/source/schema_changes.h"
 
 #include <fmt/core.h>
 
@@ -6,9 +6,9 @@
 #include <cctype>
 #include <span>
 
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_schema/table_changes.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/schema/table_changes.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mysql_source/definitions.h"
-#include "services/connectors/mysql_source/table.h"
+#include "connect/connectors/mysql/source/definitions.h"
+#include "connect/connectors/mysql/source/table.h"
 
 namespace highwater::connect::mysql_source {
 

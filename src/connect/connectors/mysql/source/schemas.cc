@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/schemas.h"
+#include "connect/connectors/mysql/source/schemas.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_schema/names.h"
-#include "services/connectors/mysql_source/labels.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/schema/names.h"
+#include "connect/connectors/mysql/source/labels.h"
 
 namespace highwater::connect::mysql_source {
 

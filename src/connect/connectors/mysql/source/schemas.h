@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/mysql_source/definition_check.h"
-#include "services/connectors/mysql_source/history.h"
-#include "services/connectors/mysql_source/table.h"
-#include "services/connectors/mysql_source/transaction.h"
+#include "connect/connectors/mysql/source/definition_check.h"
+#include "connect/connectors/mysql/source/history.h"
+#include "connect/connectors/mysql/source/table.h"
+#include "connect/connectors/mysql/source/transaction.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/mysql_source/server.h"
+#include "connect/connectors/mysql/source/server.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_source/snapshot.h"
+#include "connect/connectors/mysql/source/snapshot.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_source/schema_changes.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/source/schema_changes.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/capture/snapshot_marker.h"
-#include "services/connectors/mysql_source/table.h"
-#include "services/connectors/mysql_source/view.h"
+#include "connect/connectors/capture/snapshot_marker.h"
+#include "connect/connectors/mysql/source/table.h"
+#include "connect/connectors/mysql/source/view.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,15 +1,15 @@
-#include "services/connectors/mysql_source/source.h"
+#include "connect/connectors/mysql/source/source.h"
 
 #include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mysql/tls_files.h"
-#include "services/connectors/mysql_source/change_stream.h"
-#include "services/connectors/mysql_source/snapshot.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/client/tls_files.h"
+#include "connect/connectors/mysql/source/change_stream.h"
+#include "connect/connectors/mysql/source/snapshot.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connectors/mysql_source/table.h"
+#include "connect/connectors/mysql/source/table.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <unordered_set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql/quoting.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/mysql_source/options.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/mysql/source/options.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/mysql_source/temporary_tables.h"
+#include "connect/connectors/mysql/source/temporary_tables.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_schema/names.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "services/connectors/mysql_source/transaction.h"
+#include "connect/connectors/mysql/source/transaction.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/transaction.h"
+#include "connect/connectors/mysql/source/transaction.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <cctype>
 #include <ranges>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -15,10 +15,10 @@
 #include <variant>
 #include <vector>
 
-#include "services/connectors/mysql_binlog/event.h"
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_source/options.h"
-#include "services/connectors/mysql_source/position.h"
+#include "connect/connectors/mysql/binlog/event.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/source/options.h"
+#include "connect/connectors/mysql/source/position.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/mysql_source/transaction_reader.h"
+#include "connect/connectors/mysql/source/transaction_reader.h"
 
 #include <fmt/core.h>
 
 #include <ranges>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::mysql_source {
 

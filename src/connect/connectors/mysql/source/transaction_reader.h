@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "services/connectors/mysql_source/log_reader.h"
-#include "services/connectors/mysql_source/transaction.h"
+#include "connect/connectors/mysql/source/log_reader.h"
+#include "connect/connectors/mysql/source/transaction.h"
 
 namespace highwater::connect::mysql_source {
 

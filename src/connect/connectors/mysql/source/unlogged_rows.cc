@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/unlogged_rows.h"
+#include "connect/connectors/mysql/source/unlogged_rows.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <array>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_schema/table_edit.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/schema/table_edit.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

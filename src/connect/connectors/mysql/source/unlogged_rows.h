@@ -4,8 +4,8 @@
 #include <memory>
 #include <vector>
 
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_source/options.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/source/options.h"
 
 namespace highwater::connect::mysql_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_source/view.h"
+#include "connect/connectors/mysql/source/view.h"
 
 #include <fmt/core.h>
 
@@ -6,10 +6,10 @@
 #include <deque>
 #include <map>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mysql/quoting.h"
-#include "services/connectors/mysql_source/transaction_reader.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/client/quoting.h"
+#include "connect/connectors/mysql/source/transaction_reader.h"
 
 namespace highwater::connect::mysql_source {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "services/connectors/mysql_source/definitions.h"
+#include "connect/connectors/mysql/source/definitions.h"
 
 namespace highwater::connect::mysql_source {
 

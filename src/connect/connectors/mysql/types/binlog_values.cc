@@ -8,11 +8,11 @@
 #include <limits>
 #include <variant>
 
-#include "foundation/base/try.h"
-#include "services/connectors/mysql_binlog/gtid.h"
-#include "services/connectors/mysql_types/column_type.h"
-#include "services/connectors/mysql_types/timestamp_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/mysql/binlog/gtid.h"
+#include "connect/connectors/mysql/types/column_type.h"
+#include "connect/connectors/mysql/types/timestamp_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::mysql_types {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/mysql_types/charset.h"
+#include "connect/connectors/mysql/types/charset.h"
 
 #include <iconv.h>
 
@@ -9,8 +9,8 @@
 #include <optional>
 #include <span>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::connect::mysql_types {
 namespace {

@@ -1,13 +1,13 @@
 // Schemas, default values and the check of a table map.
-#include "services/connectors/mysql_types/column_type.h"
+#include "connect/connectors/mysql/types/column_type.h"
 
 #include <algorithm>
 #include <cctype>
 #include <charconv>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connect/api/config.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
 
 namespace highwater::connect::mysql_types {
 namespace {

@@ -12,12 +12,12 @@
 #include <string_view>
 #include <vector>
 
-#include "services/connect/api/record.h"
-#include "services/connectors/capture/semantic_types.h"
-#include "services/connectors/mysql_binlog/cell.h"
-#include "services/connectors/mysql_binlog/table_map.h"
-#include "services/connectors/mysql_schema/table.h"
-#include "services/connectors/mysql_types/charset.h"
+#include "connect/api/record.h"
+#include "connect/connectors/capture/semantic_types.h"
+#include "connect/connectors/mysql/binlog/cell.h"
+#include "connect/connectors/mysql/binlog/table_map.h"
+#include "connect/connectors/mysql/schema/table.h"
+#include "connect/connectors/mysql/types/charset.h"
 
 namespace highwater::connect::mysql_types {
 

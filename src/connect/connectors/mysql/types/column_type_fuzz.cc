@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "foundation/base/check.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/mysql_types/test_support.h"
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/mysql/types/test_support.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "services/connectors/mysql_types/test_support.h"
+#include "connect/connectors/mysql/types/test_support.h"
 
 namespace highwater::connect::mysql_types {
 namespace {

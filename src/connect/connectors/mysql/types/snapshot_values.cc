@@ -3,11 +3,11 @@
 #include <charconv>
 #include <cmath>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "services/connectors/mysql_types/column_type.h"
-#include "services/connectors/mysql_types/timestamp_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/types/column_type.h"
+#include "connect/connectors/mysql/types/timestamp_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::mysql_types {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "services/connectors/mysql_schema/catalog.h"
-#include "services/connectors/mysql_types/column_type.h"
+#include "connect/connectors/mysql/schema/catalog.h"
+#include "connect/connectors/mysql/types/column_type.h"
 
 namespace highwater::connect::mysql_types {
 

@@ -1,10 +1,10 @@
-#include "services/connectors/mysql_types/timestamp_text.h"
+#include "connect/connectors/mysql/types/timestamp_text.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
 
-#include "services/datetime/calendar.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::mysql_types {
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "services/connect/api/record.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::mysql_types {
 

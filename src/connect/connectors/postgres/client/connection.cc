@@ -1,4 +1,4 @@
-#include "services/connectors/postgres/connection.h"
+#include "connect/connectors/postgres/client/connection.h"
 
 #include <fmt/core.h>
 #include <poll.h>
@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::postgres {
 namespace {

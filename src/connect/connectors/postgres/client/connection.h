@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::postgres {
 

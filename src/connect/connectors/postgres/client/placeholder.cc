@@ -1,4 +1,4 @@
-#include "services/connectors/postgres/placeholder.h"
+#include "connect/connectors/postgres/client/placeholder.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>
@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "foundation/json/json.h"
+#include "common/foundation/json/json.h"
 
 namespace highwater::connect::postgres {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/postgres/time_text.h"
+#include "connect/connectors/postgres/client/time_text.h"
 
 #include <fmt/core.h>
 
@@ -6,8 +6,8 @@
 #include <charconv>
 #include <system_error>
 
-#include "services/datetime/calendar.h"
-#include "services/datetime/time_zone.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/time_zone.h"
 
 namespace highwater::connect::postgres {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/connectors/postgres_source/catalog.h"
+#include "connect/connectors/postgres/source/catalog.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

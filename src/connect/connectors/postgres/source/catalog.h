@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/postgres_source/table.h"
+#include "connect/connectors/postgres/source/table.h"
 
 namespace highwater::connect::postgres_source {
 

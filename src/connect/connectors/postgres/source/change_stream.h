@@ -6,11 +6,11 @@
 #include <map>
 #include <optional>
 
-#include "services/connectors/capture/metadata_records.h"
-#include "services/connectors/postgres_source/deferred_rows.h"
-#include "services/connectors/postgres_source/incremental_snapshot.h"
-#include "services/connectors/postgres_source/replication.h"
-#include "services/connectors/postgres_source/stream_tables.h"
+#include "connect/connectors/capture/metadata_records.h"
+#include "connect/connectors/postgres/source/deferred_rows.h"
+#include "connect/connectors/postgres/source/incremental_snapshot.h"
+#include "connect/connectors/postgres/source/replication.h"
+#include "connect/connectors/postgres/source/stream_tables.h"
 
 namespace highwater::connect::postgres_source {
 

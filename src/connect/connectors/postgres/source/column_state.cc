@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/column_state.h"
+#include "connect/connectors/postgres/source/column_state.h"
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "services/connectors/postgres_source/publication.h"
+#include "connect/connectors/postgres/source/publication.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/column_type.h"
+#include "connect/connectors/postgres/source/column_type.h"
 
 #include <algorithm>
 #include <bit>
@@ -6,12 +6,12 @@
 #include <ranges>
 #include <vector>
 
-#include "foundation/base/whole_number.h"
-#include "foundation/json/json.h"
-#include "services/connect/api/config.h"
-#include "services/connectors/postgres/bytea_text.h"
-#include "services/connectors/postgres/time_text.h"
-#include "services/datetime/calendar.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/foundation/json/json.h"
+#include "connect/api/config.h"
+#include "connect/connectors/postgres/client/bytea_text.h"
+#include "connect/connectors/postgres/client/time_text.h"
+#include "serde/datetime/calendar.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

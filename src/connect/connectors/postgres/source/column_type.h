@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/capture/semantic_types.h"
+#include "connect/connectors/capture/semantic_types.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,9 +1,9 @@
 // The keys of Debezium's PostgreSQL connector, from release 0.9 to 3.3.
-#include "services/connectors/capture/keys.h"
-#include "services/connectors/postgres/placeholder.h"
-#include "services/connectors/postgres_source/options.h"
-#include "services/connectors/postgres_source/position.h"
-#include "services/connectors/postgres_source/source.h"
+#include "connect/connectors/capture/keys.h"
+#include "connect/connectors/postgres/client/placeholder.h"
+#include "connect/connectors/postgres/source/options.h"
+#include "connect/connectors/postgres/source/position.h"
+#include "connect/connectors/postgres/source/source.h"
 
 namespace highwater::connect {
 namespace {

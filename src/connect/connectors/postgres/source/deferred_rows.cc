@@ -1,9 +1,9 @@
-#include "services/connectors/postgres_source/deferred_rows.h"
+#include "connect/connectors/postgres/source/deferred_rows.h"
 
 #include <iterator>
 #include <utility>
 
-#include "services/connectors/capture/envelope.h"
+#include "connect/connectors/capture/envelope.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

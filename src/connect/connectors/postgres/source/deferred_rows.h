@@ -8,8 +8,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "foundation/base/result.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/base/result.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::postgres_source {
 

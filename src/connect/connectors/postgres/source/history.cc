@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/history.h"
+#include "connect/connectors/postgres/source/history.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <iterator>
 #include <ranges>
 
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/connectors/postgres_source/position.h"
+#include "connect/connectors/postgres/source/position.h"
 
 namespace highwater::connect::postgres_source {
 

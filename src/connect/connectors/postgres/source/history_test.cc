@@ -1,9 +1,9 @@
-#include "services/connectors/postgres_source/history.h"
+#include "connect/connectors/postgres/source/history.h"
 
 #include <doctest/doctest.h>
 
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/postgres_source/visibility.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/postgres/source/visibility.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/incremental_snapshot.h"
+#include "connect/connectors/postgres/source/incremental_snapshot.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 #include <iterator>
 #include <map>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

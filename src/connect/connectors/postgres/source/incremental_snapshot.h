@@ -12,10 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/postgres_source/position.h"
-#include "services/connectors/postgres_source/publication.h"
-#include "services/connectors/postgres_source/visibility.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/postgres/source/position.h"
+#include "connect/connectors/postgres/source/publication.h"
+#include "connect/connectors/postgres/source/visibility.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,9 +1,9 @@
-#include "services/connectors/postgres_source/options.h"
+#include "connect/connectors/postgres/source/options.h"
 
 #include <algorithm>
 #include <cctype>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/capture/options.h"
-#include "services/connectors/postgres/connection.h"
-#include "services/connectors/postgres_source/column_type.h"
+#include "connect/connectors/capture/options.h"
+#include "connect/connectors/postgres/client/connection.h"
+#include "connect/connectors/postgres/source/column_type.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/pgoutput.h"
+#include "connect/connectors/postgres/source/pgoutput.h"
 
 #include <fmt/core.h>
 

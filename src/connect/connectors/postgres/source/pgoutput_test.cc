@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/pgoutput.h"
+#include "connect/connectors/postgres/source/pgoutput.h"
 
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
@@ -6,9 +6,9 @@
 #include <limits>
 #include <random>
 
-#include "services/connectors/postgres/placeholder.h"
-#include "services/connectors/postgres_source/column_type.h"
-#include "services/connectors/postgres_source/position.h"
+#include "connect/connectors/postgres/client/placeholder.h"
+#include "connect/connectors/postgres/source/column_type.h"
+#include "connect/connectors/postgres/source/position.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -1,6 +1,6 @@
-#include "services/connectors/postgres_source/position.h"
+#include "connect/connectors/postgres/source/position.h"
 
-#include "services/connectors/capture/envelope.h"
+#include "connect/connectors/capture/envelope.h"
 
 namespace highwater::connect::postgres_source {
 

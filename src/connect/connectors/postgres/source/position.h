@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "foundation/json/json.h"
-#include "services/connectors/postgres_source/pgoutput.h"
+#include "common/foundation/json/json.h"
+#include "connect/connectors/postgres/source/pgoutput.h"
 
 namespace highwater::connect::postgres_source {
 

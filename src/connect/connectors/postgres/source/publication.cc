@@ -1,11 +1,11 @@
-#include "services/connectors/postgres_source/publication.h"
+#include "connect/connectors/postgres/source/publication.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/postgres_source/catalog.h"
+#include "connect/connectors/postgres/source/catalog.h"
 
 namespace highwater::connect::postgres_source {
 

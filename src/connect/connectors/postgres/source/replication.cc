@@ -1,8 +1,8 @@
-#include "services/connectors/postgres_source/replication.h"
+#include "connect/connectors/postgres/source/replication.h"
 
 #include <fmt/core.h>
 
-#include "foundation/base/try.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "services/connectors/postgres_source/history.h"
-#include "services/connectors/postgres_source/options.h"
+#include "connect/connectors/postgres/source/history.h"
+#include "connect/connectors/postgres/source/options.h"
 
 namespace highwater::connect::postgres_source {
 

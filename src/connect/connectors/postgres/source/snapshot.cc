@@ -1,11 +1,11 @@
-#include "services/connectors/postgres_source/snapshot.h"
+#include "connect/connectors/postgres/source/snapshot.h"
 
 #include <fmt/core.h>
 
 #include <set>
 
-#include "foundation/base/try.h"
-#include "services/connectors/postgres_source/column_state.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/postgres/source/column_state.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/capture/snapshot_marker.h"
-#include "services/connectors/postgres_source/publication.h"
+#include "connect/connectors/capture/snapshot_marker.h"
+#include "connect/connectors/postgres/source/publication.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/postgres_source/source.h"
+#include "connect/connectors/postgres/source/source.h"
 
 #include <fmt/core.h>
 
@@ -7,11 +7,11 @@
 #include <tuple>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "services/connectors/capture/signal_topic.h"
-#include "services/connectors/postgres_source/change_stream.h"
-#include "services/connectors/postgres_source/snapshot.h"
-#include "services/connectors/postgres_source/table_watch.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/capture/signal_topic.h"
+#include "connect/connectors/postgres/source/change_stream.h"
+#include "connect/connectors/postgres/source/snapshot.h"
+#include "connect/connectors/postgres/source/table_watch.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

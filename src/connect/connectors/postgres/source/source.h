@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "services/connect/api/connector.h"
+#include "connect/api/connector.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,11 +1,11 @@
-#include "services/connectors/postgres_source/stream_tables.h"
+#include "connect/connectors/postgres/source/stream_tables.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "services/connectors/postgres_source/visibility.h"
+#include "common/foundation/base/try.h"
+#include "connect/connectors/postgres/source/visibility.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

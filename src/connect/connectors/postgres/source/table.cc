@@ -1,12 +1,12 @@
-#include "services/connectors/postgres_source/table.h"
+#include "connect/connectors/postgres/source/table.h"
 
 #include <fmt/core.h>
 
 #include <unordered_set>
 
-#include "foundation/base/try.h"
-#include "foundation/base/utf8.h"
-#include "services/connectors/postgres/placeholder.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "connect/connectors/postgres/client/placeholder.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

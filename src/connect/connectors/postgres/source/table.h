@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "services/connectors/capture/signals.h"
-#include "services/connectors/postgres_source/options.h"
-#include "services/connectors/postgres_source/pgoutput.h"
+#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/postgres/source/options.h"
+#include "connect/connectors/postgres/source/pgoutput.h"
 
 namespace highwater::connect::postgres_source {
 

@@ -1,12 +1,12 @@
-#include "services/connectors/postgres_source/table_watch.h"
+#include "connect/connectors/postgres/source/table_watch.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

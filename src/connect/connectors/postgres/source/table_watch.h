@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "services/connectors/postgres_source/column_state.h"
-#include "services/connectors/postgres_source/incremental_snapshot.h"
+#include "connect/connectors/postgres/source/column_state.h"
+#include "connect/connectors/postgres/source/incremental_snapshot.h"
 
 namespace highwater::connect::postgres_source {
 

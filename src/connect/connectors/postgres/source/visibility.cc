@@ -1,9 +1,9 @@
-#include "services/connectors/postgres_source/visibility.h"
+#include "connect/connectors/postgres/source/visibility.h"
 
 #include <algorithm>
 
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

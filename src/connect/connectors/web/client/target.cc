@@ -1,12 +1,12 @@
-#include "services/connectors/web/target.h"
+#include "connect/connectors/web/client/target.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "http/url.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/url.h"
 
 namespace highwater::connect::web {
 

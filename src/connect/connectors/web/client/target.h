@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "http/client/client.h"
-#include "services/connect/api/connector.h"
+#include "common/http/client/client.h"
+#include "connect/api/connector.h"
 
 // The elements of a list of ConfigKey. A macro, because the names must be literals.
 // clang-format off

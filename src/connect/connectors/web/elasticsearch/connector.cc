@@ -1,7 +1,7 @@
 // The keys of Confluent's Elasticsearch sink and of Aiven's OpenSearch sink.
-#include "services/connectors/elasticsearch/documents.h"
-#include "services/connectors/elasticsearch/sink.h"
-#include "services/connectors/web/target.h"
+#include "connect/connectors/web/client/target.h"
+#include "connect/connectors/web/elasticsearch/documents.h"
+#include "connect/connectors/web/elasticsearch/sink.h"
 
 namespace highwater::connect {
 namespace {

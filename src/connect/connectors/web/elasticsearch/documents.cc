@@ -1,13 +1,13 @@
-#include "services/connectors/elasticsearch/documents.h"
+#include "connect/connectors/web/elasticsearch/documents.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
 
-#include "foundation/base/utf8.h"
-#include "foundation/base/whole_number.h"
-#include "http/message.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/message.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {

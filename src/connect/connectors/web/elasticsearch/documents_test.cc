@@ -1,4 +1,4 @@
-#include "services/connectors/elasticsearch/documents.h"
+#include "connect/connectors/web/elasticsearch/documents.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "services/connectors/elasticsearch/sink.h"
+#include "connect/connectors/web/elasticsearch/sink.h"
 
 #include <fmt/core.h>
 
@@ -7,10 +7,10 @@
 #include <iterator>
 #include <set>
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/connectors/elasticsearch/documents.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "connect/connectors/web/client/target.h"
+#include "connect/connectors/web/elasticsearch/documents.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {

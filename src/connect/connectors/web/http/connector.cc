@@ -1,7 +1,7 @@
 // The keys of Confluent's HTTP sink.
-#include "services/connectors/http/requests.h"
-#include "services/connectors/http/sink.h"
-#include "services/connectors/web/target.h"
+#include "connect/connectors/web/client/target.h"
+#include "connect/connectors/web/http/requests.h"
+#include "connect/connectors/web/http/sink.h"
 
 namespace highwater::connect {
 namespace {

@@ -1,13 +1,13 @@
-#include "services/connectors/http/requests.h"
+#include "connect/connectors/web/http/requests.h"
 
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
 
-#include "foundation/base/try.h"
-#include "foundation/base/whole_number.h"
-#include "http/url.h"
-#include "services/connect/api/value_text.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/http/url.h"
+#include "connect/api/value_text.h"
 
 namespace highwater::connect::http_sink {
 namespace {

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "foundation/regex/regex.h"
-#include "http/message.h"
-#include "services/connect/api/config.h"
-#include "services/connect/api/record.h"
+#include "common/foundation/regex/regex.h"
+#include "common/http/message.h"
+#include "connect/api/config.h"
+#include "connect/api/record.h"
 
 namespace highwater::connect::http_sink {
 

@@ -1,4 +1,4 @@
-#include "services/connectors/http/requests.h"
+#include "connect/connectors/web/http/requests.h"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
-#include "services/connectors/http/sink.h"
+#include "connect/connectors/web/http/sink.h"
 
-#include "foundation/base/try.h"
-#include "http/url.h"
-#include "services/connectors/http/requests.h"
-#include "services/connectors/web/target.h"
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "connect/connectors/web/client/target.h"
+#include "connect/connectors/web/http/requests.h"
 
 namespace highwater::connect::http_sink {
 namespace {
