@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <tuple>
 
-#include "client/library/admin_body.h"
-#include "client/rights/questions.h"
+#include "client/internal/admin.h"
+#include "client/internal/rights.h"
 #include "common/foundation/crypto/scram.h"
 #include "common/protocol/api/acl_names.h"
 #include "console/api.h"

@@ -2,7 +2,7 @@
 #include <fmt/core.h>
 
 #include "apply/cluster/plan.h"
-#include "client/library/admin_batches.h"
+#include "client/internal/admin.h"
 
 namespace highwater::declared {
 namespace {

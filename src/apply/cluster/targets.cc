@@ -5,7 +5,7 @@
 #include <cstdlib>
 
 #include "cli/framework/properties_file.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::declared {

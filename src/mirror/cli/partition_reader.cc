@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "client/consumer/list_offsets.h"
+#include "client/internal/fetch.h"
 #include "common/foundation/base/try.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"

@@ -8,9 +8,7 @@
 #include <utility>
 
 #include "cli/framework/properties_file.h"
-#include "client/cluster/security_settings.h"
-#include "client/cluster/setting_keys.h"
-#include "client/cluster/settings.h"
+#include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/tls/client_pem.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/cluster/setting_keys.h"
+#include "client/internal/settings.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/foundation/base/murmur2.h"
 #include "common/foundation/base/try.h"

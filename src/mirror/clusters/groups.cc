@@ -5,8 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/offsets.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirroring {

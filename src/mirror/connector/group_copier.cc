@@ -6,8 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin/share_groups.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/io/linux/clock.h"
 

@@ -2,9 +2,7 @@
 
 #include <utility>
 
-#include "client/admin/call.h"
-#include "client/admin/topics.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/messages/delete_records_request.h"
 #include "common/protocol/messages/delete_records_response.h"

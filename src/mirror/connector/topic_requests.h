@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "client/admin/mirror_append.h"
+#include "client/internal/admin.h"
 
 namespace highwater::connect::offset_mirror {
 

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "client/consumer/fetched_records.h"
+#include "client/internal/fetch.h"
 #include "common/foundation/base/result.h"
 
 namespace highwater::mirror {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/foundation/base/backoff.h"
 
 namespace highwater::mirror {

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/mirror_append.h"
-#include "client/consumer/fetcher.h"
+#include "client/internal/admin.h"
+#include "client/internal/fetch.h"
 #include "mirror/copier/log_comparison.h"
 #include "mirror/copier/progress.h"
 

@@ -4,8 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/topics.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "mirror/copier/copier.h"
 
 namespace highwater::mirror {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/library/settings.h"
+#include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::mirror {

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "client/library/loop.h"
+#include "client/internal/loop.h"
 #include "mirror/copier/copier.h"
 
 namespace highwater::mirror {

@@ -2,9 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/configs.h"
-#include "client/admin/topics.h"
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/foundation/base/whole_number.h"
 #include "mirror/copier/copier.h"
 

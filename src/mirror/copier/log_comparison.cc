@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/consumer/list_offsets.h"
-#include "client/library/errors.h"
+#include "client/internal/fetch.h"
+#include "client/internal/loop.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"

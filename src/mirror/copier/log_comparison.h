@@ -5,8 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "client/cluster/cluster.h"
-#include "client/cluster/group_types.h"
+#include "client/internal/fetch.h"
 #include "common/foundation/base/result.h"
 
 namespace highwater::mirror {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/cluster/setting_keys.h"
+#include "client/internal/settings.h"
 #include "common/auth/bearer/bearer_login.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/foundation/crypto/base64.h"

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 
-#include "client/admin/call.h"
-#include "client/admin/users.h"
-#include "client/library/errors.h"
-#include "client/library/loop.h"
-#include "client/library/settings.h"
+#include "client/internal/admin.h"
+#include "client/internal/loop.h"
+#include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/principal_text.h"
 #include "common/protocol/messages/create_delegation_token_request.h"

@@ -12,8 +12,7 @@
 #include <span>
 #include <string>
 
-#include "client/admin/access.h"
-#include "client/admin/acls.h"
+#include "client/internal/access.h"
 
 namespace highwater::kafka {
 class Loop;

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/producer/partitioner.h"
+#include "client/internal/partitioner.h"
 #include "common/foundation/base/whole_number.h"
 #include "sql/plan/layout.h"
 #include "sql/plan/row_order.h"

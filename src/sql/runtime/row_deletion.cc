@@ -5,7 +5,7 @@
 #include <deque>
 #include <future>
 
-#include "client/producer/partitioner.h"
+#include "client/internal/partitioner.h"
 #include "sql/formats/schema_header.h"
 #include "sql/runtime/threads.h"
 

@@ -4,7 +4,7 @@
 #include <csignal>
 #include <list>
 
-#include "client/producer/partitioner.h"
+#include "client/internal/partitioner.h"
 #include "common/foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/runtime/global_tables.h"

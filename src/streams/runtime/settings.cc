@@ -6,7 +6,7 @@
 #include <array>
 #include <ranges>
 
-#include "client/cluster/setting_keys.h"
+#include "client/internal/settings.h"
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/whole_number.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/producer/partitioner.h"
+#include "client/internal/partitioner.h"
 
 namespace highwater::streams {
 

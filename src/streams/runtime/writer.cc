@@ -1,7 +1,7 @@
 #include "streams/runtime/writer.h"
 
-#include "client/producer/partitioner.h"
-#include "client/producer/producer_settings.h"
+#include "client/internal/partitioner.h"
+#include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/cluster/setting_keys.h"
+#include "client/internal/settings.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "client/library/admin_body.h"
+#include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "mirror/copier/log_comparison.h"
 
