@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from changes import changes
+from build_support.gate.changes import changes
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -5,9 +5,9 @@ import os
 import sys
 import unittest
 
-from changed_parsers import affected_tests
-from scratch_repository import ScratchRepositoryTest
-from skips import skips_in
+from build_support.gate.changed_parsers import affected_tests
+from build_support.gate.scratch_repository import ScratchRepositoryTest
+from build_support.gate.skips import skips_in
 
 SUCCEEDS = "#!/bin/sh\n"
 SKIPS_ONE = """import unittest

@@ -7,6 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from build_support.gate.changes import CHART
+
 ROOT = Path(__file__).resolve().parents[2]
 
 
@@ -39,13 +41,24 @@ class ScratchRepositoryTest(unittest.TestCase):
         self.git("add", "--all")
         self.git("commit", "--allow-empty", "--message=change")
 
+    def set_version(self, version: str) -> None:
+        self.commit({CHART: f"version: &version {version}\n"})
+
+    def move(self, old: str, new: str) -> None:
+        (self.root / new).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / old).rename(self.root / new)
+
     def move_to_clone(self, *options: str) -> None:
         self.git("clone", *options, f"file://{self.root}", str(self.folder / "clone"))
         self.root = self.folder / "clone"
 
+    def environment(self) -> dict[str, str]:
+        """The settings of a gate or a make that runs this test do not reach its commands, and neither do the modules of the real tree."""
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("HIGHWATER_", "MAKE", "PYTHONPATH"))}
+        return inherited | {"XDG_CACHE_HOME": str(self.folder / "cache"), "PYTHONDONTWRITEBYTECODE": "1"}
+
     def execute(self, *command: str, **variables: str) -> tuple[int, str]:
-        """The exit status and the output. The settings of a gate that runs this test do not reach the command."""
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("HIGHWATER_")}
-        environment |= {"XDG_CACHE_HOME": str(self.folder / "cache"), "PYTHONDONTWRITEBYTECODE": "1"} | variables
+        """The exit status and the output."""
+        environment = self.environment() | variables
         done = subprocess.run(command, cwd=self.root, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         return done.returncode, done.stdout

@@ -1,6 +1,6 @@
-#!/usr/bin/env python3
-"""clang_tidy.py BUILD [--all]: runs clang-tidy on the changed C++ files (gate/changes.py), in a tree whose generated sources exist.
+"""python3 -m build_support.tidy.clang_tidy BUILD [--all]: runs clang-tidy on the changed C++ files (gate/changes.py).
 
+The generated sources of BUILD must exist.
 A file is checked as part of a translation unit that includes it, or alone if there is none. A unit is skipped if it has passed on
 this machine with the same input. With --all, every unit runs. The files in unlinted.txt are older than the check and exempt.
 """
@@ -19,9 +19,7 @@ from hashlib import sha256
 from itertools import pairwise
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "gate"))
-
-from changes import changes, git  # noqa: E402
+from build_support.gate.changes import Changes, changes, git
 
 PROGRAM = "clang-tidy-22"  # unlike 19, it does not analyze system headers
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "highwater" / PROGRAM
@@ -107,22 +105,32 @@ def lint(build: Path, unit: Unit, may_skip: bool) -> list[str]:
     return findings
 
 
-def new_exemptions(before: set[Path]) -> set[str]:
-    """A file keeps its exemption if it moves to another folder."""
-    moved = {path.name for path in before if not path.exists()}
-    return {f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT - before if path.name not in moved}
+def exempt_at_base(changed: Changes) -> set[Path]:
+    """The present paths of the files that were exempt at the base. Git follows a file that was both edited and moved."""
+    paths = {ROOT / line for line in git(ROOT, "show", f"{changed.base}:{UNLINTED.relative_to(ROOT)}") if not line.startswith("#")}
+    if paths == EXEMPT:
+        return paths
+    options = ("--find-renames", "-l0", "--diff-filter=R", "--name-status")
+    lines = [*git(ROOT, "log", "--reverse", "--topo-order", "--format=", *options, f"{changed.base}..HEAD", "--", "*.cc", "*.h"),
+             *git(ROOT, "diff", *options, "HEAD", "--", "*.cc", "*.h")]
+    renames = [(ROOT / old, ROOT / new) for _, old, new in (line.split("\t") for line in lines if line)]
+    for old, new in [*renames, *changed.moves.items()]:
+        if old in paths:
+            paths = paths - {old} | {new}
+    return paths
 
 
 def main() -> int:
     build, started, is_forced = Path(sys.argv[1]).resolve(), time.monotonic(), "--all" in sys.argv[2:]
     changed = changes(ROOT)
-    exempt_before = {ROOT / line for line in git(ROOT, "show", f"{changed.base}:{UNLINTED.relative_to(ROOT)}")} if changed else EXEMPT
-    reported = new_exemptions(exempt_before)
+    exempt_before = exempt_at_base(changed) if changed else EXEMPT
+    reported = {f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT - exempt_before}
     for finding in sorted(reported):
         print(finding)
     compiled = compiled_units(build)
     if changed and CHECKS not in changed.files and not is_forced:
-        files = [path for path in changed.files | exempt_before if is_linted(path) and path.exists()]
+        never_linted = exempt_before | {new for old, new in changed.moves.items() if not is_linted(old)}
+        files = [path for path in changed.files | never_linted if is_linted(path) and path.exists()]
         units = covering(files, compiled, [], build)
         scope = f"changed since {changed.base[:12]}"
     else:

@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 """No changed file escapes clang-tidy."""
 
 import json
 import shutil
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "gate"))
-
-from scratch_repository import ScratchRepositoryTest  # noqa: E402
+from build_support.gate.scratch_repository import ScratchRepositoryTest
 
 CLEAN = "inline int one() { return 1; }\n"
 FAULTY = "inline unsigned long size() { return sizeof(sizeof(int)); }\n"
@@ -21,14 +17,17 @@ class Scope(ScratchRepositoryTest):
     def setUp(self):
         super().setUp()
         self.copy(".clang-tidy", "build_support/gate/changes.py", "build_support/tidy/clang_tidy.py")
+        self.set_version("0.1.0")
         self.commit({".gitignore": "/build/\n", UNLINTED: "include/highwater/old.h\n", "include/highwater/old.h": FAULTY,
                      "src/a.cc": '#include "a.h"\n', "src/a.h": CLEAN, "src/b.cc": "#include <highwater/old.h>\n",
-                     "src/unchanged.cc": FAULTY})
+                     "src/unchanged.cc": FAULTY, "build_support/fixture.cc": FAULTY + CLEAN})
+        self.set_version("1.0.0")
+        self.commit({})
 
     def lint(self, *options):
         entries = [{"file": str(path), "command": f"clang++ -std=c++23 -I{self.root}/include -c {path}"} for path in self.root.glob("src/*.cc")]
         self.write("build/compile_commands.json", json.dumps(entries))
-        return self.execute(sys.executable, "build_support/tidy/clang_tidy.py", "build", *options)
+        return self.execute(sys.executable, "-m", "build_support.tidy.clang_tidy", "build", *options)
 
     def assert_finding_in(self, name, *options, text="bugprone-sizeof-expression"):
         status, output = self.lint(*options)
@@ -63,25 +62,28 @@ class Scope(ScratchRepositoryTest):
         self.commit_three_with_a_fault_in_the_first()
         self.assert_finding_in("src/a.cc")
 
-    def test_a_tag_on_the_newest_commit_hides_nothing(self):
+    def test_a_new_version_in_the_newest_commit_hides_nothing(self):
         self.commit_three_with_a_fault_in_the_first()
-        self.git("tag", "--message=release", "v1.0.0")
+        self.set_version("1.1.0")
         self.assert_finding_in("src/a.cc")
 
-    def test_only_a_release_ends_the_changes(self):
-        self.commit_three_with_a_fault_in_the_first()
-        self.git("tag", "--message=draft", "v1-draft", "HEAD^")
-        self.git("tag", "v0.9.0", "HEAD^")
-        self.assert_finding_in("src/a.cc")
-        self.git("tag", "--message=release", "v1.0.0", "HEAD^")
+    def test_a_moved_file_is_checked_once_its_code_changes(self):
+        self.move("src/unchanged.cc", "src/moved.cc")
+        self.commit({"src/moved.cc": '#include "a.h"\n// A comment.\n' + FAULTY})
         self.assert_clean()
+        self.write("src/moved.cc", CLEAN + FAULTY)
+        self.assert_finding_in("src/moved.cc")
+
+    def test_a_file_that_moves_into_a_checked_folder_is_checked(self):
+        self.move("build_support/fixture.cc", "src/fixture.cc")
+        self.assert_finding_in("src/fixture.cc")
 
     def test_everything_is_checked_without_a_history(self):
         shutil.rmtree(self.root / ".git")
         self.assert_finding_in("src/unchanged.cc")
 
     def test_a_header_is_checked_after_its_unit_has_passed(self):
-        self.commit({"src/a.cc": '#include "a.h"\n\n'})
+        self.commit({"src/a.cc": '#include "a.h"\nint two();\n'})
         self.assert_clean()
         self.write("src/a.h", FAULTY)
         self.assert_finding_in("src/a.h")
@@ -96,7 +98,7 @@ class Scope(ScratchRepositoryTest):
         self.assert_finding_in("include/highwater/new.h")
 
     def test_an_older_file_is_exempt_but_must_compile(self):
-        self.commit({"src/b.cc": "#include <highwater/old.h>\n\n"})
+        self.commit({"src/b.cc": "#include <highwater/old.h>\nint two();\n"})
         self.assert_clean()
         self.write("include/highwater/old.h", "int broken(\n;")
         self.assert_finding_in("include/highwater/old.h", text="clang-diagnostic-error")
@@ -104,6 +106,32 @@ class Scope(ScratchRepositoryTest):
     def test_a_new_file_cannot_be_made_exempt(self):
         self.commit({"src/old.h": FAULTY, UNLINTED: "include/highwater/old.h\nsrc/old.h\n"})
         self.assert_finding_in("src/old.h", text="only files older than the check")
+
+    def test_a_new_file_cannot_take_the_exemption_of_a_deleted_one_with_its_name(self):
+        self.git("rm", "include/highwater/old.h")
+        self.commit({"src/old.h": CLEAN, UNLINTED: "src/old.h\n"})
+        self.assert_finding_in("src/old.h", text="only files older than the check")
+
+    def test_a_renamed_file_stays_exempt_but_its_copy_does_not(self):
+        self.move("include/highwater/old.h", "tests/renamed.h")
+        self.write(UNLINTED, "tests/renamed.h\n")
+        self.assert_clean()
+        self.commit({})
+        self.commit({"tests/copy.h": FAULTY, UNLINTED: "tests/copy.h\ntests/renamed.h\n"})
+        self.assert_finding_in("tests/copy.h", text="only files older than the check")
+
+    def test_a_file_stays_exempt_through_edits_and_moves(self):
+        rewritten = "".join(FAULTY.replace("size()", f"size_{number}()") for number in range(9))
+        self.commit({"include/highwater/old.h": rewritten})
+        self.move("include/highwater/old.h", "tests/first.h")
+        self.commit({"tests/first.h": rewritten + CLEAN, UNLINTED: "tests/first.h\n"})
+        self.git("mv", "tests/first.h", "tests/second.h")
+        self.write(UNLINTED, "tests/second.h\n")
+        self.assert_clean()
+
+    def test_a_moved_file_that_is_no_longer_listed_is_checked(self):
+        self.move("include/highwater/old.h", "tests/old.h")
+        self.assert_finding_in("tests/old.h")
 
     def test_a_file_that_loses_its_exemption_is_checked(self):
         self.commit({UNLINTED: ""})
