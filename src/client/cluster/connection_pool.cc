@@ -11,9 +11,10 @@ std::size_t dials_for(std::size_t waiters) { return std::min(waiters, 2 + waiter
 
 }  // namespace
 
-ClientError dial_error(link::LinkError error, const std::string& failure_text) {
+ClientError dial_error(link::LinkError error, const std::string& failure_text, link::AuthenticationStep step) {
   ClientError converted = ClientError::of(error, failure_text);
   if (error == link::LinkError::unreachable) converted.detail = failure_text;
+  if (error == link::LinkError::authentication) converted.failed_step = step;
   return converted;
 }
 
@@ -86,7 +87,8 @@ io::Task<void> ConnectionPool::dial(Peer& peer, link::ChannelOptions options) {
     for (Waiter& waiter : std::exchange(peer.waiters, {})) {
       if (!waiter.promise.wanted()) continue;
       if (const auto& count = waiter.borrower->options->failure_count; count != nullptr) ++*count;
-      waiter.promise.complete(std::unexpected(dial_error(opened.error(), channel->failure_text())));
+      waiter.promise.complete(
+          std::unexpected(dial_error(opened.error(), channel->failure_text(), channel->failure_step())));
     }
   }
   if (!std::exchange(is_closing_spares_, true)) tasks_.spawn(close_spares());

@@ -22,7 +22,7 @@
 namespace highwater::client {
 
 // Why a channel could not be opened.
-ClientError dial_error(link::LinkError error, const std::string& failure_text);
+ClientError dial_error(link::LinkError error, const std::string& failure_text, link::AuthenticationStep step);
 
 class ConnectionPool {
  public:

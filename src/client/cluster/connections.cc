@@ -10,7 +10,7 @@ io::Task<ConnectionPool::Dialled> Connections::channel(io::Address address) {
     co_return lent;
   }
   link::Peers::Dialled dialled = co_await own_.channel(std::move(address));
-  if (!dialled) co_return std::unexpected(dial_error(dialled.error(), own_.failure_text()));
+  if (!dialled) co_return std::unexpected(dial_error(dialled.error(), own_.failure_text(), own_.failure_step()));
   co_return std::move(*dialled);
 }
 

@@ -19,6 +19,7 @@ struct ClientError {
   link::LinkError link = link::LinkError::disconnected;
   api::ErrorCode code = api::ErrorCode::none;
   std::string detail = {};  // for people; often empty
+  link::AuthenticationStep failed_step = link::AuthenticationStep::none;
 
   // A failed TLS handshake or login counts as a refusal by the broker, so that nobody retries it.
   static ClientError of(link::LinkError error, std::string text = {}) {

@@ -113,8 +113,14 @@ const SettingKey* find_setting_key(std::string_view name) {
 
 bool is_security_key(std::string_view key) { return key.starts_with("ssl.") || key.starts_with("sasl."); }
 
-// Empty if the setting acts.
-std::string_view why_no_effect(const SettingReader& reader, std::string_view key) {
+bool is_share_group_key(std::string_view key) {
+  return key.starts_with("share.") && !key.starts_with("share.acq") && !key.starts_with("share.ack");
+}
+
+}  // namespace
+
+std::string_view why_no_effect(const Properties& settings, std::string_view key) {
+  const SettingReader reader(settings);
   const std::string value = reader.word(key, "");
   if (value.empty()) return {};
   if (is_security_key(key)) {
@@ -130,16 +136,20 @@ std::string_view why_no_effect(const SettingReader& reader, std::string_view key
   return std::ranges::count(known.honoured, simple_name) > 0 ? "" : known.no_effect;
 }
 
-}  // namespace
+std::string similar_setting(std::string_view key) {
+  if (is_share_group_key(key)) return {};
+  NearestWord nearest(key);
+  for (const SettingKey& known : setting_keys) nearest.offer(known.name);
+  return std::string(nearest.found());
+}
 
 std::optional<std::string> unknown_setting(std::string_view key) {
   if (is_security_key(key) || find_setting_key(key) != nullptr) return std::nullopt;
-  if (key.starts_with("share.") && !key.starts_with("share.acq") && !key.starts_with("share.ack"))
+  if (is_share_group_key(key))
     return fmt::format("{} is no client setting. Set it for the group with kafka-configs --alter --group", key);
-  NearestWord nearest(key);
-  for (const SettingKey& known : setting_keys) nearest.offer(known.name);
-  return nearest.found().empty() ? fmt::format("No client of Kafka has a setting {}", key)
-                                 : fmt::format("There is no setting {}. Did you mean {}?", key, nearest.found());
+  const std::string similar = similar_setting(key);
+  return similar.empty() ? fmt::format("No client of Kafka has a setting {}", key)
+                         : fmt::format("There is no setting {}. Did you mean {}?", key, similar);
 }
 
 std::vector<std::string> setting_warnings(const Properties& settings) {
@@ -148,7 +158,7 @@ std::vector<std::string> setting_warnings(const Properties& settings) {
   for (const auto& [key, value] : settings) {
     if (const auto unknown = unknown_setting(key)) {
       warnings.push_back(*unknown);
-    } else if (const std::string_view why = why_no_effect(reader, key); !why.empty()) {
+    } else if (const std::string_view why = why_no_effect(settings, key); !why.empty()) {
       warnings.push_back(fmt::format("The setting {} has no effect: {}", key, why));
     } else if ((key.ends_with(".id") || key == "client.rack") && reader.word(key, "") != reader.text(key, "")) {
       warnings.push_back(fmt::format("The quotes or the semicolon in {} are part of its value, as in Java", key));

@@ -29,7 +29,16 @@ enum class LinkError : std::uint8_t {
   malformed,       // the peer does not speak Kafka, or not correctly
   unsupported,     // no version of the request that both sides speak; nothing was sent
   busy,            // in_flight_max requests wait already; nothing was sent
-  authentication,  // the TLS handshake or the login failed; retrying does not help. See Channel::failure_text()
+  authentication,  // the TLS handshake or the login failed; retrying does not help. See Channel::failure_step()
+};
+
+// The step that failed with LinkError::authentication.
+enum class AuthenticationStep : std::uint8_t {
+  none,
+  tls,
+  listener,   // it expects no SASL login
+  mechanism,  // the listener has not enabled it
+  credentials,
 };
 
 template <class T>
@@ -66,6 +75,7 @@ class Channel {
   void close() { shut_down(LinkError::disconnected); }
   // The cause of LinkError::authentication, for people.
   const std::string& failure_text() const { return failure_text_; }
+  AuthenticationStep failure_step() const { return failure_step_; }
   std::size_t in_flight() const { return pending_.size() - (login_correlation_ ? 1 : 0); }
   bool full() const { return in_flight() >= options_.in_flight_max; }
   const io::Address& address() const { return address_; }
@@ -145,7 +155,8 @@ class Channel {
   io::Task<LinkResult<void>> log_in();
   template <class Response, class Request>
   io::Task<LinkResult<Response>> login_call(Request request, std::int16_t lowest, Slice& frame);
-  std::unexpected<LinkError> login_failed(std::string_view why);
+  std::unexpected<LinkError> login_failed(std::string_view why,
+                                          AuthenticationStep step = AuthenticationStep::credentials);
   void renew_session_if_due();
   io::Task<void> renew_session();
 
@@ -164,6 +175,7 @@ class Channel {
   Instant throttled_until_;
   Instant last_used_;
   std::string failure_text_;
+  AuthenticationStep failure_step_ = AuthenticationStep::none;
   Instant renew_at_ = Instant::never();
   std::optional<Renewal> renewal_;
   std::optional<std::int32_t> login_correlation_;  // of the login request in pending_

@@ -31,9 +31,7 @@ Duration renewal_delay(std::int64_t lifetime_ms, const SaslLogin& login, Random&
   return std::min(late, Duration::from_ms(std::max({lifetime_ms - margin_ms, lifetime_ms / 2, interval_ms_min})));
 }
 
-std::string handshake_error(const messages::SaslHandshakeResponse& response, std::string_view mechanism) {
-  if (response.error_code != api::wire_code(api::ErrorCode::unsupported_sasl_mechanism))
-    return "The listener does not expect a SASL login; check security.protocol and the port";
+std::string mechanism_error(const messages::SaslHandshakeResponse& response, std::string_view mechanism) {
   std::string enabled;
   for (const wire::Text& name : response.mechanisms) enabled.append(enabled.empty() ? "" : ", ").append(name.view());
   return fmt::format("Client SASL mechanism '{}' not enabled in the server, enabled mechanisms are [{}]", mechanism,
@@ -42,7 +40,8 @@ std::string handshake_error(const messages::SaslHandshakeResponse& response, std
 
 }  // namespace
 
-std::unexpected<LinkError> Channel::login_failed(std::string_view why) {
+std::unexpected<LinkError> Channel::login_failed(std::string_view why, AuthenticationStep step) {
+  failure_step_ = step;
   failure_text_ = printable(why.substr(0, login_error_bytes_max));
   return std::unexpected(LinkError::authentication);
 }
@@ -52,7 +51,8 @@ template <class Response, class Request>
 io::Task<LinkResult<Response>> Channel::login_call(Request request, std::int16_t lowest, Slice& frame) {
   const auto key = static_cast<api::ApiKey>(Request::message_key);
   const auto version = version_of(key, lowest, Request::highest_version);
-  if (!version) co_return login_failed("The server does not support SASL; check security.protocol");
+  if (!version)
+    co_return login_failed("The server does not support SASL; check security.protocol", AuthenticationStep::listener);
   if (state_ == State::closed) co_return std::unexpected(LinkError::disconnected);
   Outgoing outgoing = begin(key, *version);
   encode(outgoing.writer, request, *version);
@@ -82,7 +82,11 @@ io::Task<LinkResult<void>> Channel::log_in() {
   Slice frame;
   const auto agreed = co_await login_call<messages::SaslHandshakeResponse>(choice, 1, frame);
   if (!agreed) co_return std::unexpected(agreed.error());
-  if (agreed->error_code != 0) co_return login_failed(handshake_error(*agreed, login->mechanism()));
+  if (agreed->error_code == api::wire_code(api::ErrorCode::unsupported_sasl_mechanism))
+    co_return login_failed(mechanism_error(*agreed, login->mechanism()), AuthenticationStep::mechanism);
+  if (agreed->error_code != 0)
+    co_return login_failed("The listener does not expect a SASL login; check security.protocol and the port",
+                           AuthenticationStep::listener);
 
   const std::unique_ptr<SaslExchange> steps = login->begin(*reactor_, address_.host);
   std::string challenge;

@@ -16,6 +16,7 @@ io::Task<LinkResult<void>> Channel::start_tls() {
       co_await tls.handshake(handshakes, reactor_->now() + options_.request_timeout);
   if (result) co_return LinkResult<void>();
   failure_text_ = "SSL handshake failed: " + result.error().text;
+  failure_step_ = AuthenticationStep::tls;
   LinkError error = result.error().kind == Kind::rejected ? LinkError::authentication : LinkError::timed_out;
   if (result.error().kind == Kind::disconnected) error = LinkError::disconnected;
   fail(error);
@@ -27,6 +28,7 @@ LinkError Channel::read_error() {
   const std::string error = static_cast<const io::tls::TlsSocket&>(*socket_).error();
   if (error.empty()) return LinkError::disconnected;
   failure_text_ = "SSL handshake failed: " + error;
+  failure_step_ = AuthenticationStep::tls;
   return LinkError::authentication;
 }
 

@@ -44,6 +44,7 @@ io::Task<Peers::Dialled> Peers::channel(io::Address address) {
   std::erase(dialling_, std::pair(place, dialled));
   if (!opened.has_value()) {
     failure_text_ = dialled->failure_text();
+    failure_step_ = dialled->failure_step();
     co_return std::unexpected(opened.error());
   }
   // Two coroutines may have dialled at once: the first one wins, so that one peer has one order of requests.

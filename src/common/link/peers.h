@@ -42,8 +42,9 @@ class Peers {
   void disconnect();
 
   const ChannelOptions& options() const { return options_; }
-  // Channel::failure_text() of the last channel that could not be opened.
+  // Those of the last channel that could not be opened.
   const std::string& failure_text() const { return failure_text_; }
+  AuthenticationStep failure_step() const { return failure_step_; }
 
  private:
   using Place = std::pair<std::string, std::uint16_t>;
@@ -56,6 +57,7 @@ class Peers {
   // Oldest first: an order by address would differ between two runs of a seed.
   std::vector<std::pair<Place, std::shared_ptr<Channel>>> dialling_;
   std::string failure_text_;
+  AuthenticationStep failure_step_ = AuthenticationStep::none;
 };
 
 }  // namespace highwater::link

@@ -21,10 +21,18 @@ struct Error {
     denied,       // a permission is missing
     failed,
   };
+  // Of an error that the store did not send, and that therefore has no code of the store.
+  enum class Cause : std::uint8_t {
+    other,
+    certificate,
+    no_credentials,   // no source has any
+    bad_credentials,  // their source is malformed or failed
+  };
   Kind kind = Kind::failed;
   std::string text;  // has no secret
   Duration retry_after;
   std::string code;  // the server's, such as NoSuchBucket
+  Cause cause = Cause::other;
 
   bool is_retriable() const { return kind == Kind::unreachable || kind == Kind::transient; }
 };
@@ -34,6 +42,12 @@ using StoreResult = Result<T, Error>;
 
 inline std::unexpected<Error> failed(std::string text, const char* code = "") {
   return std::unexpected(Error{.text = std::move(text), .code = code});
+}
+inline std::unexpected<Error> no_credentials(std::string text) {
+  return std::unexpected(Error{.text = std::move(text), .cause = Error::Cause::no_credentials});
+}
+inline std::unexpected<Error> bad_credentials(std::string text) {
+  return std::unexpected(Error{.text = std::move(text), .cause = Error::Cause::bad_credentials});
 }
 
 }  // namespace highwater::object_store

@@ -45,9 +45,19 @@ struct TaskError {
     // stopped. From other calls, as retriable.
     repeatable,
   };
+  // Only the causes that a caller treats differently, and that no SQLSTATE tells.
+  enum class Cause : std::uint8_t {
+    other,
+    not_captured,           // the table is not among those that the connector captures
+    no_row_order,           // no key orders the table's rows for an incremental snapshot
+    server_id_in_use,       // another replica of the MySQL server has the same id
+    duplicate_primary_key,  // in MySQL, which has one code for all unique indexes
+  };
   Kind kind = Kind::fatal;
   std::string text;
   Milliseconds retry_after{0};  // the least back-off, if the other system named one
+  Cause cause = Cause::other;
+  std::string sql_state;  // of a statement that PostgreSQL refused
 
   bool is_retriable() const { return kind != Kind::fatal; }
 };
@@ -57,6 +67,9 @@ using TaskResult = Result<T, TaskError>;
 
 inline std::unexpected<TaskError> fatal(std::string text) {
   return std::unexpected(TaskError{TaskError::Kind::fatal, std::move(text)});
+}
+inline std::unexpected<TaskError> fatal(TaskError::Cause cause, std::string text) {
+  return std::unexpected(TaskError{.text = std::move(text), .cause = cause});
 }
 inline std::unexpected<TaskError> retriable(std::string text) {
   return std::unexpected(TaskError{TaskError::Kind::retriable, std::move(text)});

@@ -40,8 +40,11 @@ struct ClientError {
     too_large,
     cancelled,
   };
+  // What to check, where the kind does not tell it.
+  enum class Cause : std::uint8_t { other, certificate, token_provider };
   Kind kind = Kind::invalid;
   std::string text;  // names the server, without credentials, path or query
+  Cause cause = Cause::other;
 
   bool is_retriable() const {
     return kind == Kind::unreachable || kind == Kind::disconnected || kind == Kind::timed_out;

@@ -63,6 +63,9 @@ using ErrorFormat = Response (*)(int status, std::string_view message);
 // {"error_code":404,"message":"..."}
 Response json_error(int status, std::string_view message);
 
+// Tells our own clients the cause of an error where the status does not, and another product's API defines the body.
+inline constexpr char error_cause_header[] = "Highwater-Error-Cause";
+
 struct ListenerOptions {
   io::Address address;
   std::shared_ptr<io::tls::ContextSource> tls;  // null: plain HTTP
