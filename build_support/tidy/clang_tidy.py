@@ -107,9 +107,8 @@ def lint(build: Path, unit: Unit, may_skip: bool) -> list[str]:
 
 def exempt_at_base(changed: Changes) -> set[Path]:
     """The present paths of the files that were exempt at the base. Git follows a file that was both edited and moved."""
-    paths = {ROOT / line for line in git(ROOT, "show", f"{changed.base}:{UNLINTED.relative_to(ROOT)}") if not line.startswith("#")}
-    if paths == EXEMPT:
-        return paths
+    listed = set(git(ROOT, "show", f"{changed.base}:{UNLINTED.relative_to(ROOT)}"))
+    paths = {ROOT / name for name in git(ROOT, "ls-tree", "-r", "--name-only", changed.base) if name in listed}
     options = ("--find-renames", "-l0", "--diff-filter=R", "--name-status")
     lines = [*git(ROOT, "log", "--reverse", "--topo-order", "--format=", *options, f"{changed.base}..HEAD", "--", "*.cc", "*.h"),
              *git(ROOT, "diff", *options, "HEAD", "--", "*.cc", "*.h")]
@@ -124,7 +123,7 @@ def main() -> int:
     build, started, is_forced = Path(sys.argv[1]).resolve(), time.monotonic(), "--all" in sys.argv[2:]
     changed = changes(ROOT)
     exempt_before = exempt_at_base(changed) if changed else EXEMPT
-    reported = {f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT - exempt_before}
+    reported = {f"{path}: error: only files older than the check may be in {UNLINTED.name}" for path in EXEMPT - exempt_before if path.exists()}
     for finding in sorted(reported):
         print(finding)
     compiled = compiled_units(build)

@@ -18,7 +18,7 @@ class Scope(ScratchRepositoryTest):
         super().setUp()
         self.copy(".clang-tidy", "build_support/gate/changes.py", "build_support/tidy/clang_tidy.py")
         self.set_version("0.1.0")
-        self.commit({".gitignore": "/build/\n", UNLINTED: "include/highwater/old.h\n", "include/highwater/old.h": FAULTY,
+        self.commit({".gitignore": "/build/\n", UNLINTED: "include/highwater/old.h\nsrc/deleted.h\n", "include/highwater/old.h": FAULTY,
                      "src/a.cc": '#include "a.h"\n', "src/a.h": CLEAN, "src/b.cc": "#include <highwater/old.h>\n",
                      "src/unchanged.cc": FAULTY, "build_support/fixture.cc": FAULTY + CLEAN})
         self.set_version("1.0.0")
@@ -111,6 +111,10 @@ class Scope(ScratchRepositoryTest):
         self.git("rm", "include/highwater/old.h")
         self.commit({"src/old.h": CLEAN, UNLINTED: "src/old.h\n"})
         self.assert_finding_in("src/old.h", text="only files older than the check")
+
+    def test_a_new_file_cannot_use_an_entry_that_named_no_file(self):
+        self.write("src/deleted.h", FAULTY)
+        self.assert_finding_in("src/deleted.h", text="only files older than the check")
 
     def test_a_renamed_file_stays_exempt_but_its_copy_does_not(self):
         self.move("include/highwater/old.h", "tests/renamed.h")
