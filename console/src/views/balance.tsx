@@ -7,7 +7,7 @@ import { Checkboxes } from "../components/form";
 import { Badge, Card, Empty, Loaded, Meter, Notice, Page, Stats } from "../components/page";
 import { Column, Table } from "../components/table";
 import { bytes, count, plural, UNKNOWN } from "../format";
-import type { MapBroker } from "./partitions";
+import type { MapBroker } from "./partition_types";
 import { Replicas, ThrottleInput, throttleOf } from "./reassignments";
 
 interface Load {

@@ -6,32 +6,8 @@ import { Card, Empty, Loaded, Page, Writable } from "../components/page";
 import { Pager } from "../components/table";
 import { count } from "../format";
 import { href, Link, setQuery, useQuery } from "../router";
+import type { MapBroker, MapPage, MapRow } from "./partition_types";
 import { MoveReplicas } from "./reassignments";
-
-export interface MapBroker {
-  id: number;
-  rack: string | null;
-  up: boolean;
-  leaders: number;
-  replicas: number;
-}
-
-export interface MapRow {
-  topic: string;
-  partition: number;
-  leader: number | null;
-  replicas: number[];
-  isr: number[];
-  log_start: number | null;
-  high_watermark: number | null;
-  log_ends: Record<number, number | undefined>;
-}
-
-interface MapPage {
-  brokers: MapBroker[];
-  total: number;
-  partitions: MapRow[];
-}
 
 const PAGE_SIZE = 100;
 

@@ -6,7 +6,7 @@ import { Badge, Card, Empty, Loaded, Page } from "../components/page";
 import { Table } from "../components/table";
 import { plural } from "../format";
 import { href, Link } from "../router";
-import type { MapBroker, MapRow } from "./partitions";
+import type { MapBroker, MapRow } from "./partition_types";
 
 interface Move {
   topic: string;
