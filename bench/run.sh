@@ -3,8 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 jars=""
-if ! jars=$(tests/support/apache/jars.sh); then
+if ! jars=$(tests/harness/apache/jars.sh); then
   echo "NOT RUN: the half with Apache Kafka (the line above says what is missing)"
   jars=""
 fi
-exec python3 bench/run.py --bin build/release/bin --jars "$jars" "$@"
+exec python3 -m bench.broker.run --bin build/release/bin --jars "$jars" "$@"

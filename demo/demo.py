@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Three nodes on this machine, the descriptions of all Debian packages streamed into a topic, and `kill -9` of a leader in the
 middle: shows who leads and who has everything, and counts at the end. Leaves nothing behind."""
 
@@ -14,11 +13,10 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from group_client import Speaker  # noqa: E402
-from placements import Placement, placements  # noqa: E402
-from servers import free_ports  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_ports
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.placements import Placement, placements
 
 NODES, TOPIC, PARTITIONS = 3, "packages", 3
 KEY_END, RECORD_END = b"\x1f", b"\x1e"
@@ -246,7 +244,7 @@ def play(binary: str, folder: str, limit: int | None, seconds: float) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--packages", type=int, help="how many of them; all without it")
     parser.add_argument("--seconds", type=float, default=15, help="how long they take to stream in (15)")
     arguments = parser.parse_args()

@@ -12,15 +12,13 @@ import sys
 import tempfile
 from contextlib import ExitStack
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from access_control import LITERAL, PREFIXED, STANDARD_AUTHORIZER, Op  # noqa: E402
-from certificates import Authority  # noqa: E402
-from group_rights import acl, may_write, own_groups  # noqa: E402
-from ldap_server import GROUPS, HANDLER, PASSWORD, READER, USERS, LdapServer, group, person, user_dn  # noqa: E402
-from node import Node  # noqa: E402
-from sasl_client import SaslConnection, jaas  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.node import Node
+from tests.harness.security.certificates import Authority
+from tests.harness.security.ldap_server import GROUPS, HANDLER, PASSWORD, READER, USERS, LdapServer, group, person, user_dn
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import LITERAL, PREFIXED, STANDARD_AUTHORIZER, Op
+from tests.harness.wire.group_rights import acl, may_write, own_groups
+from tests.harness.wire.sasl_client import SaslConnection, jaas
 
 ALL_GROUPS = 1000
 

@@ -8,12 +8,10 @@ import glob
 import json
 import os
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-import servers  # noqa: E402
-from node import Node  # noqa: E402
+from tests.harness import servers
+from tests.harness.node import Node
 
 BROKER_CPU, CLIENT_CPU = "0", "1"
 KEPT_TOPIC = "kept-for-fetch"

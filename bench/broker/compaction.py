@@ -14,14 +14,11 @@ import tempfile
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from config_requests import SET, TOPIC, incremental_alter  # noqa: E402
-from kafka_wire import Connection, leader_of, record_batch  # noqa: E402
-from node import Node, NodeProcess  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import until  # noqa: E402
+from tests.harness.node import Node, NodeProcess
+from tests.harness.servers import Apache
+from tests.harness.waiting import until
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
 
 KEYS, VALUE_BYTES = 500_000, 980
 CPU_GATE, LATENCY_GATE = 0.5, 2.0

@@ -1,7 +1,7 @@
 """How long a producer waits when a broker dies or freezes, beside Apache Kafka: one topic of one partition on three brokers,
 1,000 records a second with acks=all, Kafka's own client with its defaults, both clusters with theirs. Faults take turns
 between the clusters; each fault begins when all three replicas are in sync. Apache Kafka needs a quarter of a minute for most
-of them, so it may get fewer. silent_leaders.py measures the leaders that freeze or are isolated; --silent runs only those.
+of them, so it may get fewer. unresponsive_leaders.py measures the leaders that freeze or are isolated; --silent runs only those.
 
 failover.py --binary PATH --jars DIR [--faults N] [--apache-faults N] [--kind KIND | --silent]"""
 
@@ -15,16 +15,14 @@ import tempfile
 import time
 from collections.abc import Callable
 
+from bench.broker.unresponsive_leaders import measure_silent_leaders
+from tests.harness.apache.interop_node import Conversation
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
-
-from cell import Conversation  # noqa: E402
-from clusters import CONTROLLER, Cluster, placement_of  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from silent_leaders import measure_silent_leaders  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-
 TOPIC, RECORDS_PER_SECOND = "steady", 1000
 FROZEN_SECONDS = 3  # at least: whoever goes on sooner was only slow
 SETTINGS = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
@@ -40,7 +38,7 @@ class Side:
         self.cluster.create_topic(TOPIC, [[1, 2, 3]])
         self.until_in_sync()
         bootstrap = ",".join(node.bootstrap for node in self.cluster.brokers())
-        self.producer = Conversation(apache, os.path.join(folder, f"{name}-producer.log"), os.path.join(HERE, "java", "Steady.java"),
+        self.producer = Conversation(apache, os.path.join(folder, f"{name}-producer.log"), os.path.join(HERE, "Steady.java"),
                                      bootstrap, TOPIC, RECORDS_PER_SECOND)
 
     def until_in_sync(self) -> None:

@@ -3,7 +3,7 @@ take the bytes on several partitions, and it is started again. Counted is the ti
 replicas are in sync. Ours are on its disk then, which sets the limit and is measured first; Apache's are in its page cache. The
 clusters take turns.
 
-comeback.py --bin DIR --jars DIR [--folder DIR] [--rounds N]"""
+follower_catch_up.py --bin DIR --jars DIR [--folder DIR] [--rounds N]"""
 
 import argparse
 import os
@@ -13,13 +13,10 @@ import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from clusters import placements_of  # noqa: E402
-from servers import Apache  # noqa: E402
-from standing import Standing, disk_rate, end_on_sigterm  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from bench.broker.loaded_cluster import Standing, disk_rate, end_on_sigterm
+from tests.harness.clusters import placements_of
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 MISSED_BYTES = 2_000_000_000
 KILLED, LEADERS, PARTITIONS = 3, (1, 2), 4

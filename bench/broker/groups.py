@@ -9,14 +9,24 @@ import os
 import selectors
 import statistics
 import struct
-import sys
 import time
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-from brokers import Apache, Highwater  # noqa: E402
-from group_client import COMMIT, FETCH, HEARTBEAT, JOIN, SESSION_MS, SYNC, Speaker, apis, assignment, find_coordinator, subscription  # noqa: E402
-from kafka_wire import Connection, leader_of  # noqa: E402
+from bench.broker.brokers import Apache, Highwater
+from tests.harness.wire.group_client import (
+    COMMIT,
+    FETCH,
+    HEARTBEAT,
+    JOIN,
+    SESSION_MS,
+    SYNC,
+    Speaker,
+    apis,
+    assignment,
+    find_coordinator,
+    subscription,
+)
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
 TOPIC, PARTITIONS, MEMBERS = "shared", 1000, 100
 REBALANCES, WARM_REBALANCES = 40, 15

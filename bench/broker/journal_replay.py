@@ -16,13 +16,10 @@ import tempfile
 import time
 from contextlib import closing
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
-
-from cell import Conversation  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from node import Node  # noqa: E402
-from standing import end_on_sigterm  # noqa: E402
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.harness.apache.interop_node import Conversation
+from tests.harness.node import Node
+from tests.harness.wire.kafka_wire import Connection
 
 JOURNAL_BYTES, VALUE_BYTES, RECORDS_PER_SECOND = 256 << 20, 1024, 20_000
 SETTINGS = {"highwater.journal.bytes": str(4 * JOURNAL_BYTES), "log.flush.offset.checkpoint.interval.ms": "3600000"}

@@ -14,9 +14,9 @@ import time
 from collections import defaultdict
 from contextlib import ExitStack, suppress
 
-from brokers import WINDOW_SECONDS, Apache, Broker, Highwater
-from kafka_wire import Connection
-from standing import end_on_sigterm
+from bench.broker.brokers import WINDOW_SECONDS, Apache, Broker, Highwater
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.harness.wire.kafka_wire import Connection
 
 REQUESTS_IN_FLIGHT = (32, 128)
 TAILED_VALUE_BYTES, TAILED_PER_SECOND = 250_000, 200

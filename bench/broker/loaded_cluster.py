@@ -11,15 +11,12 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from brokers import JVM_FLAGS, process_cpu_ns  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from node import Node  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from bench.broker.brokers import JVM_FLAGS, process_cpu_ns
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 BROKERS = (1, 2, 3)
 # A deleted topic's bytes must be gone before the next window, not a minute later.

@@ -17,16 +17,13 @@ import time
 import uuid
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from clusters import CONTROLLER  # noqa: E402
-from node import Node  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from messages import load_apis  # noqa: E402
-from servers import Apache  # noqa: E402
-from standing import Standing, end_on_sigterm  # noqa: E402
-from waiting import until  # noqa: E402
+from bench.broker.loaded_cluster import Standing, end_on_sigterm
+from tests.harness.clusters import CONTROLLER
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.messages import load_apis
 
 PARTITIONS, PER_TOPIC, CHANGES, STARTS = 200_000, 2_000, 20, 3
 WATCHER, ON_PAPER = 1, (11, 12, 13)

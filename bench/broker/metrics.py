@@ -15,11 +15,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import brokers
-from kafka_wire import Connection, record_batch
-from monitoring import get, wait_ready
-from servers import free_port
-from waiting import until
+from bench.broker import brokers
+from tests.harness.monitoring import get, wait_ready
+from tests.harness.servers import free_port
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
 WORKS = [("produce", 100, 64), ("produce", 100, 1), ("produce", 65536, 16), ("fetch", 1 << 20, 2)]
 
@@ -146,7 +146,7 @@ def main() -> int:
     parser.add_argument("--bin", required=True)
     parser.add_argument("--baseline", help="directory of a build without metrics (default: --bin with metrics off)")
     parser.add_argument("--rawgen", help="default: in --bin")
-    parser.add_argument("--jars", help="of Apache Kafka; see tests/support/apache/jars.sh")
+    parser.add_argument("--jars", help="of Apache Kafka; see tests/harness/apache/jars.sh")
     parser.add_argument("--agent", help="the jar of io.prometheus.jmx:jmx_prometheus_javaagent")
     parser.add_argument("--partitions", type=int, default=10_000)
     parser.add_argument("--rounds", type=int, default=20)

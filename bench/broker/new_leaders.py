@@ -4,7 +4,6 @@ for one partition and for 3,000. The brokers take turns in leading and dying; ea
 new_leaders.py --bin DIR [--jars DIR] [--folder DIR] [--rounds N]"""
 
 import argparse
-import os
 import shutil
 import statistics
 import struct
@@ -12,15 +11,12 @@ import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from clusters import placements_of  # noqa: E402
-from node import Node  # noqa: E402
-from kafka_wire import Connection, string  # noqa: E402
-from servers import Apache  # noqa: E402
-from standing import BROKERS, Standing, end_on_sigterm  # noqa: E402
-from waiting import until  # noqa: E402
+from bench.broker.loaded_cluster import BROKERS, Standing, end_on_sigterm
+from tests.harness.clusters import placements_of
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection, string
 
 MANY = 3000
 SECONDS_MORE = 2

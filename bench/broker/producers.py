@@ -24,17 +24,15 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from typing import Protocol
 
+from bench.broker.brokers import compiler_cpu_ns
+from bench.broker.loaded_cluster import BROKERS, Standing, end_on_sigterm
+from tests.harness.apache.interop_node import Conversation
+from tests.harness.clusters import placements_on
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, string
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
-
-from brokers import compiler_cpu_ns  # noqa: E402
-from cell import Conversation  # noqa: E402
-from clusters import placements_on  # noqa: E402
-from kafka_wire import Connection, string  # noqa: E402
-from servers import Apache  # noqa: E402
-from standing import BROKERS, Standing, end_on_sigterm  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-
 VALUE_BYTES, RECORDS_PER_SECOND = 1024, 5000
 LEAD_IN_SECONDS, JAVA_WARM_UP_SECONDS = 1.0, 8.0
 LIST_OFFSETS = 2
@@ -170,7 +168,7 @@ def measure(cluster: Standing, load: Load, windows: list[str], seconds: float) -
 @contextmanager
 def open_clients(binaries: str, apache: Apache | None, names: Iterable[str]) -> Iterator[dict[str, Conversation]]:
     """The load programs, by name: "java", which needs `apache`, and "librdkafka"."""
-    programs = {"java": (apache, os.path.join(HERE, "java", "JavaProducer.java")),
+    programs = {"java": (apache, os.path.join(HERE, "JavaProducer.java")),
                 "librdkafka": (None, os.path.join(binaries, "rdkafka_producer"))}
     with ExitStack() as stack:
         logs = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-clients-"))

@@ -13,14 +13,11 @@ import tempfile
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from kafka_wire import Connection  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH, Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH, Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 NODES = (1, 2, 3)
 GATE = 1 / 3

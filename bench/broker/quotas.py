@@ -12,12 +12,10 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from access_control import errors, fetch_request, fetched, produce_request, set_quota, succeed, topics_request  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import record_batch  # noqa: E402
-from node import Node  # noqa: E402
+from tests.harness.node import Node
+from tests.harness.wire.access_control import errors, fetch_request, fetched, produce_request, set_quota, succeed, topics_request
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import record_batch
 
 QUOTA, CONNECTIONS = 1_000_000, 4
 BATCH = record_batch([bytes(64_000)])

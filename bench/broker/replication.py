@@ -9,18 +9,14 @@ what limits it is the CPU.
 replication.py --bin DIR --jars DIR [--folder DIR] [--rounds N]"""
 
 import argparse
-import os
 import shutil
 import statistics
 import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from servers import Apache  # noqa: E402
-from standing import BROKERS, Standing, disk_rate, end_on_sigterm  # noqa: E402
+from bench.broker.loaded_cluster import BROKERS, Standing, disk_rate, end_on_sigterm
+from tests.harness.servers import Apache
 
 PRODUCE = {"bytes": 65536, "window": 16}
 PRODUCE_SECONDS, STEADY_SECONDS = 2.0, 4.0

@@ -2,14 +2,14 @@
 # Wall-clock limits for start-up, and for what other clients notice of idle connections, huge requests and floods.
 # `make test` applies these limits to CPU time; this needs a quiet machine.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 build_support/build.sh release highwater flood
 export HIGHWATER=build/release/bin/highwater HIGHWATER_WALL_CLOCK=1
 status=0
-python3 tests/blackbox/measure_test.py || status=1
-python3 tests/blackbox/many_connections_test.py || status=1
-python3 tests/blackbox/readme_test.py || status=1
-python3 tests/hostile/hostile_test.py || status=1
-python3 tests/hostile/long_requests_test.py || status=1
-python3 tests/hostile/flood_test.py $HIGHWATER build/release/bin/flood --strict || status=1
+python3 -m tests.broker.blackbox.resource_usage_test || status=1
+python3 -m tests.broker.blackbox.many_connections_test || status=1
+python3 -m tests.platform.blackbox.readme_test || status=1
+python3 -m tests.broker.hostile.hostile_test || status=1
+python3 -m tests.broker.hostile.long_requests_test || status=1
+python3 -m tests.broker.hostile.flood_test $HIGHWATER build/release/bin/flood --strict || status=1
 exit $status

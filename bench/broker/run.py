@@ -15,16 +15,16 @@ import subprocess
 import sys
 import tempfile
 
-from brokers import BROKER_CPU, CLIENT_CPU, WINDOW_SECONDS, Apache, BareLoop, Highwater
-from comeback import measure_comeback  # noqa: E402
-from failover import measure_failover  # noqa: E402
-from groups import measure_groups  # noqa: E402
-from new_leaders import measure_new_leaders  # noqa: E402
-from replication import measure_replication  # noqa: E402
-from silent_leaders import measure_silent_leaders  # noqa: E402
-from transactions import measure_transactions  # noqa: E402
-from tool_start import measure_tool_start  # noqa: E402
-from two_cores import measure_two_cores  # noqa: E402
+from bench.broker.brokers import BROKER_CPU, CLIENT_CPU, WINDOW_SECONDS, Apache, BareLoop, Highwater
+from bench.broker.failover import measure_failover
+from bench.broker.follower_catch_up import measure_comeback
+from bench.broker.groups import measure_groups
+from bench.broker.new_leaders import measure_new_leaders
+from bench.broker.replication import measure_replication
+from bench.broker.transactions import measure_transactions
+from bench.broker.two_cores import measure_two_cores
+from bench.broker.unresponsive_leaders import measure_silent_leaders
+from bench.cli.tool_start import measure_tool_start
 
 PRODUCE_64K = {"name": "produce 64 KiB, window 16", "mode": "produce", "bytes": 65536, "window": 16}
 PRODUCE_900 = {"name": "produce 900 B, window 64", "mode": "produce", "bytes": 900, "window": 64}

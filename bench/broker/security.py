@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The cost of security beside Apache Kafka: `security.py --binaries DIR [--jars DIR]`.
 
 Both brokers run on one CPU with a SASL_SSL listener, an RSA-2048 certificate, TLS 1.3 and the same cipher suite; clients run on
@@ -19,11 +18,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from brokers import CLIENT_CPU, Apache, Broker, Highwater
-
-from certificates import RSA, Authority, connect_tls
-from kafka_wire import Connection, string
-from servers import free_port, wait_for_port
+from bench.broker.brokers import CLIENT_CPU, Apache, Broker, Highwater
+from tests.harness.security.certificates import RSA, Authority, connect_tls
+from tests.harness.servers import free_port, wait_for_port
+from tests.harness.wire.kafka_wire import Connection, string
 
 RECORD_BYTES = 10_000
 LOGIN_THREADS, LOGIN_SECONDS = 8, 3

@@ -15,15 +15,13 @@ import time
 from contextlib import closing
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from access_control import succeed  # noqa: E402
-from brokers import CLIENT_CPU, Apache, Highwater  # noqa: E402
-from group_client import FIND_COORDINATOR, Speaker  # noqa: E402
-from kafka_wire import Connection, leader_of, record_batch  # noqa: E402
-from share_session import ACCEPT, ShareSession, acquired_in, partitions_in  # noqa: E402
-from standing import end_on_sigterm  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from bench.broker.brokers import CLIENT_CPU, Apache, Highwater
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import FIND_COORDINATOR, Speaker
+from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
+from tests.harness.wire.share_session import ACCEPT, ShareSession, acquired_in, partitions_in
 
 METADATA, INITIALIZE_STATE = 3, 83
 TOPIC, PARTITIONS, MEMBERS = "jobs", 2, 8

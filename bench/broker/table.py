@@ -18,8 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from types import ModuleType
 
-from standing import disk_rate, end_on_sigterm
-from table_run import Run, progress
+from bench.broker.loaded_cluster import disk_rate, end_on_sigterm
+from bench.broker.table_run import Run, progress
 
 # Sections that share a server are neighbours, so that no other section runs beside its idle JVM.
 SECTIONS = ("replicas", "disk", "broker", "reads", "scale")
@@ -59,7 +59,7 @@ def remove_folder(folder: str) -> None:
 def print_section(run: Run, section: ModuleType) -> None:
     print(f"\n### {section.TITLE}\n", flush=True)
     cpus = os.sched_getaffinity(0)
-    run.folder = tempfile.mkdtemp(prefix=f"{section.__name__}-", dir=run.root)
+    run.folder = tempfile.mkdtemp(prefix=f"{section.__name__.rpartition('.')[2]}-", dir=run.root)
     try:
         with time_limit(2 * section.SECONDS * max(run.warm_factor, 1)), contextlib.closing(section.measure(run)) as lines:
             for line in lines:
@@ -79,7 +79,7 @@ def print_sections(run: Run, names: list[str]) -> bool:
     sections = {}
     for name in names:
         try:
-            sections[name] = importlib.import_module(f"table_{name}")
+            sections[name] = importlib.import_module(f"bench.broker.table_{name}")
         except Exception as problem:
             report_failure(name, problem)
     succeeded = len(sections) == len(names)

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import Any
 
-from brokers import WINDOW_SECONDS, Broker, Highwater
-from run import PRODUCE_64K, PRODUCE_900
-from table_run import SINGLE, JitMeter, Run, head, row
+from bench.broker.brokers import WINDOW_SECONDS, Broker, Highwater
+from bench.broker.run import PRODUCE_64K, PRODUCE_900
+from bench.broker.table_run import SINGLE, JitMeter, Run, head, row
 
 TITLE = "One broker"
 SECONDS = 75

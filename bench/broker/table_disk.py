@@ -1,19 +1,15 @@
 """The section of table.py on cloud disks: ordinary producers on three brokers, each with a limited disk (limited_disk.py) of its own."""
 
 import os
-import sys
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
-
-from limited_disk import CLOUD_DISK, Counts, LimitedDisk, is_available  # noqa: E402
-from producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, committed_records, opened  # noqa: E402
-from standing import Standing  # noqa: E402
-from table_replicas import CLIENT_NAMES, shared_client  # noqa: E402
-from table_run import Run, head, row  # noqa: E402
+from bench.broker.loaded_cluster import Standing
+from bench.broker.producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, committed_records, opened
+from bench.broker.table_replicas import CLIENT_NAMES, shared_client
+from bench.broker.table_run import Run, head, row
+from tests.harness.faults.limited_disk import CLOUD_DISK, Counts, LimitedDisk, is_available
 
 TITLE = "Cloud disks"
 SECONDS = 150
@@ -103,7 +99,7 @@ def measure(run: Run) -> Iterator[str]:
     loads = [(name, Load(client, count, KEYS)) for count in ((10,) if run.smoke else (1, 100, 1000)) for name, client in clients.items()]
     lead_in = run.seconds(LEAD_IN_SECONDS)
 
-    yield "Each of three brokers has a disk of 3,000 operations and 125 MB/s, with 1 ms for a sync (`bench/limited_disk.py`). One producer"
+    yield "Each of three brokers has a disk of 3,000 operations and 125 MB/s, with 1 ms for a sync (`tests/harness/faults/limited_disk.py`). One producer"
     yield "sends keyed records of 1 KiB to three replicas, with `acks=all` and otherwise its defaults. A rate is at most what the disk could"
     yield "sustain, with the write-back after the window. Latency runs until a consumer has the record, at half of the synced rate. A cell"
     yield "with two figures has the default and `log.durability=page-cache`; the brokers, the disks and the clients share the CPUs."

@@ -8,11 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from functools import partial
 
-from brokers import BareLoop, Broker, Highwater
-from limited_disk import CLOUD_DISK, LimitedDisk, is_available
-from table_run import SINGLE, JitMeter, Run, WithTls, head, row
-
-from kafka_wire import Connection, produce_when_led
+from bench.broker.brokers import BareLoop, Broker, Highwater
+from bench.broker.table_run import SINGLE, JitMeter, Run, WithTls, head, row
+from tests.harness.faults.limited_disk import CLOUD_DISK, LimitedDisk, is_available
+from tests.harness.wire.kafka_wire import Connection, produce_when_led
 
 TITLE = "Reads"
 SECONDS = 150
@@ -131,7 +130,7 @@ def disk_reads(run: Run) -> Iterator[str]:
         yield "\nNOT RUN: the limited disk needs root, FUSE and loop devices"
         return
     seconds, windows = run.seconds(STEADY_SECONDS), 1 if run.smoke else WINDOWS
-    yield f"\nOne broker on a limited disk (`bench/limited_disk.py`) takes {RECORDS_PER_SECOND:,} synced records of 1 KB a second. Latency runs"
+    yield f"\nOne broker on a limited disk (`tests/harness/faults/limited_disk.py`) takes {RECORDS_PER_SECOND:,} synced records of 1 KB a second. Latency runs"
     yield f"until a consumer has the record. Medians of {windows} alternating windows of {seconds:g} s."
     folder = os.path.join(run.folder, "limited")
     with ExitStack() as stack:

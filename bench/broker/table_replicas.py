@@ -2,21 +2,17 @@
 
 import os
 import statistics
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "tests", "support"), os.path.join(HERE, "..", "tests", "interop")]
-
-from brokers import process_cpu_ns  # noqa: E402
-from cell import Conversation  # noqa: E402
-from producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, Metered, Steady, flat_out, open_clients, opened, steady  # noqa: E402
-from servers import free_port  # noqa: E402
-from standing import BROKERS, Standing  # noqa: E402
-from table_run import CLUSTER, JitMeter, Run, head, row  # noqa: E402
+from bench.broker.brokers import process_cpu_ns
+from bench.broker.loaded_cluster import BROKERS, Standing
+from bench.broker.producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, Metered, Steady, flat_out, open_clients, opened, steady
+from bench.broker.table_run import CLUSTER, JitMeter, Run, head, row
+from tests.harness.apache.interop_node import Conversation
+from tests.harness.servers import free_port
 
 TITLE = "Three replicas"
 SECONDS = 200

@@ -13,12 +13,10 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any, TypeVar
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-import servers  # noqa: E402
-from brokers import JIT_SHARE_MAX, Apache, Broker, Highwater, compiler_cpu_ns, process_cpu_ns  # noqa: E402
-from certificates import RSA, Authority  # noqa: E402
-from standing import Standing  # noqa: E402
+from bench.broker.brokers import JIT_SHARE_MAX, Apache, Broker, Highwater, compiler_cpu_ns, process_cpu_ns
+from bench.broker.loaded_cluster import Standing
+from tests.harness import servers
+from tests.harness.security.certificates import RSA, Authority
 
 SINGLE, CLUSTER = "single", "cluster"
 NAMES = {"highwater": "Highwater", "apache": "Apache Kafka"}

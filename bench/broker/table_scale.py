@@ -7,12 +7,12 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 
-from brokers import process_cpu_ns
-from kafka_wire import Connection, record_batch
-from node import Node
-from table_run import Run, head, row
-from waiting import until
-from wide_topics import end_offsets, write_to_all
+from bench.broker.brokers import process_cpu_ns
+from bench.broker.table_run import Run, head, row
+from tests.harness.node import Node
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection, record_batch
+from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
 TITLE = "Many partitions"
 SECONDS = 260

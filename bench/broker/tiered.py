@@ -17,12 +17,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from brokers import CLIENT_CPU, KEPT_TOPIC, Apache, Highwater  # noqa: E402
-from standing import end_on_sigterm  # noqa: E402
-from tiering import LATEST, PLUG_IN, TIERED_TOPIC, Partition, directory_store, intervals, plug_in  # noqa: E402
+from bench.broker.brokers import CLIENT_CPU, KEPT_TOPIC, Apache, Highwater
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.harness.storage.tiering import LATEST, PLUG_IN, TIERED_TOPIC, Partition, directory_store, intervals, plug_in
 
 MIB = 1 << 20
 CACHE_MIB, READERS, WINDOW_SECONDS, SMALL_PARTITIONS = 128, 100, 3, 20
@@ -146,7 +143,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--jars", default="")
-    parser.add_argument("--plug-in", default="", help="what `tests/support/apache/jars.sh tiered` prints")
+    parser.add_argument("--plug-in", default="", help="what `tests/harness/apache/jars.sh tiered` prints")
     parser.add_argument("--megabytes", type=int, default=1024, help="of history")
     parser.add_argument("--segments", type=int, default=100_000, help="0 leaves that part out")
     parser.add_argument("--rounds", type=int, default=2, help="each is two windows of each server")

@@ -14,12 +14,9 @@ import sys
 import tempfile
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-
-from brokers import CLIENT_CPU, Apache, Highwater  # noqa: E402
-from kafka_wire import Connection, leader_of  # noqa: E402
-from standing import end_on_sigterm  # noqa: E402
+from bench.broker.brokers import CLIENT_CPU, Apache, Highwater
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
 TOPIC, PARTITIONS, RATE = "transactions", 10, 100
 WINDOW_SECONDS, ROUNDS = 8, 3

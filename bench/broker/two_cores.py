@@ -13,7 +13,7 @@ import statistics
 import subprocess
 import time
 
-from brokers import WINDOW_SECONDS, Highwater, thread_cpu_ns
+from bench.broker.brokers import WINDOW_SECONDS, Highwater, thread_cpu_ns
 
 SECONDS_TRACED = 2
 ROUNDS = 6

@@ -4,18 +4,15 @@ nodes of Highwater and three of Apache Kafka run side by side with their default
 import os
 import signal
 import statistics
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from cut_network import CuttableQuorum  # noqa: E402
-from leader_changes import create_led_by, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.harness.faults.cut_network import CuttableQuorum
+from tests.harness.leader_changes import create_led_by, leader_on, wait_for_new_leader, wait_in_sync
+from tests.harness.servers import Apache
 
 OUTAGE_SECONDS = 3  # at least; a shorter one counts as a pause and raises Highwater's limit
 RATIO_MAX = 1 / 4

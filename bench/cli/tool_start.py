@@ -11,10 +11,9 @@ import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "support"))
-from kafka_wire import Connection  # noqa: E402
-from node import Node  # noqa: E402
+from tests.harness.node import Node
+from tests.harness.paths import APACHE
+from tests.harness.wire.kafka_wire import Connection
 
 TOPICS = [f"topic-{number:02}" for number in range(20)]
 SHARE = 1 / 20  # of Apache's time
@@ -31,7 +30,7 @@ def seconds_of(command: list[str]) -> float:
 
 def commands_of(binary: str, jars: str, port: int) -> dict[str, list[str]]:
     arguments = ["--bootstrap-server", f"127.0.0.1:{port}", "--list"]
-    log4j = os.path.join(HERE, "..", "tests", "support", "apache", "tools-log4j2.yaml")
+    log4j = APACHE / "tools-log4j2.yaml"
     return {
         "Highwater": [os.path.join(os.path.dirname(os.path.abspath(binary)), "kafka-topics"), *arguments],
         "Apache": ["java", "-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",

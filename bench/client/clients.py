@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our client beside librdkafka, against one Highwater node: records for each CPU second of the client's process.
 
 `clients.py --bin build/release/bin [--records N] [--rounds N]`. The two take turns, and each turn writes to a topic of its own,
@@ -14,9 +13,8 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from node import Node  # noqa: E402
+from tests.harness.node import Node
+from tests.harness.paths import BUILD
 
 OURS, THEIRS = "client_load", "rdkafka_load"
 NAMES = {OURS: "Highwater's client", THEIRS: "librdkafka"}
@@ -62,7 +60,7 @@ def measure(binaries: str, highwater: str, server: str, records: int, rounds: in
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--bin", default=str(BUILD / "bin"))
     parser.add_argument("--server", help="a Highwater binary from elsewhere")
     parser.add_argument("--records", type=int, default=2_000_000)
     parser.add_argument("--rounds", type=int, default=3)

@@ -12,20 +12,17 @@ import itertools
 import os
 import re
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TREE / "tests/support"))
-
-from apache_connect import ApacheWorker  # noqa: E402
-from connect_api import JSON, SINK, SOURCE, STRING, cluster_settings, create, wait_for_task  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from servers import free_port  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connect_api import JSON, SINK, SOURCE, STRING, cluster_settings, create, wait_for_task
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import APACHE, BINARY, JARS_SCRIPT
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
 
 JVM_OPTIONS = ["-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
@@ -97,12 +94,12 @@ def memory_during_outage(worker: Any, topic: str, seconds: int) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=str(TREE / "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--records", type=int, default=3_000_000)
     parser.add_argument("--outage-seconds", type=int, default=10)
     arguments = parser.parse_args()
-    jars = subprocess.check_output([TREE / "tests/support/apache/jars.sh"], text=True).strip()
-    java = ["java", *JVM_OPTIONS, f"-Dlog4j2.configurationFile={TREE}/tests/support/apache/log4j2.yaml", "-cp", os.path.join(jars, "*")]
+    jars = subprocess.check_output([JARS_SCRIPT], text=True).strip()
+    java = ["java", *JVM_OPTIONS, f"-Dlog4j2.configurationFile={APACHE}/log4j2.yaml", "-cp", os.path.join(jars, "*")]
     third = package_lines(arguments.records // 3)
     print(f"{arguments.records:,} lines of {3 * len(third) / arguments.records:.0f} bytes on average")
     with Platform(arguments.binary, {"group.initial.rebalance.delay.ms": "0"}) as platform:

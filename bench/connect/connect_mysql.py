@@ -10,12 +10,11 @@ import argparse
 import json
 import subprocess
 
-from beside_debezium import Cost, argument_parser, compare, cost_of  # also sets the path for the others
-
-from connector_lab import Lab
-from mysql import MySql
-from services import Platform
-from waiting import PATIENCE
+from bench.connect.debezium_comparison import Cost, argument_parser, compare, cost_of  # also sets the path for the others
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.databases.mysql import MySql
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 TOPIC = "shop.shop.orders"
 TABLE = "CREATE TABLE orders (id bigint PRIMARY KEY, customer int NOT NULL, amount decimal(10, 2), placed datetime(6), note text, revision int)"

@@ -7,11 +7,10 @@ Build first: build_support/build.sh release highwater highwater-services"""
 
 import argparse
 
-from beside_debezium import Cost, argument_parser, compare, cost_of  # also sets the path for the others
-
-from connector_lab import Lab
-from postgres import Postgres
-from services import Platform
+from bench.connect.debezium_comparison import Cost, argument_parser, compare, cost_of  # also sets the path for the others
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.databases.postgres import Postgres
+from tests.harness.services import Platform
 
 TABLE = """CREATE TABLE orders (id bigint PRIMARY KEY, customer int NOT NULL, amount numeric(10, 2), placed timestamp, note text, revision int);
            INSERT INTO orders SELECT n, n % 1000, n / 100.0, '2026-01-01'::timestamp + n * interval '1 s', md5(n::text), 0 FROM generate_series(1, {}) n"""

@@ -8,22 +8,18 @@ Build first: build_support/build.sh release highwater highwater-services"""
 import argparse
 import contextlib
 import json
-import os
 import re
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path += [str(TREE / "tests/support"), str(TREE / "tests/interop/connect")]
-
-from connector_lab import Lab, worker_settings  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from iceberg import Catalog  # noqa: E402
-from mysql import MySql  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.iceberg import Catalog
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 COLUMNS = "id bigint PRIMARY KEY, customer int NOT NULL, amount decimal(10, 2), placed {} NULL, note varchar(100)"
 POSTGRES_ROWS = "SELECT n, n % 1000, n / 100.0, '2026-01-01'::timestamp + n * interval '1 s', md5(n::text) FROM generate_series(1, {}) n"
@@ -95,7 +91,7 @@ def run(arguments: argparse.Namespace, stack: contextlib.ExitStack) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", str(TREE / "build/release/bin/highwater")))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--source", choices=["postgres", "mariadb"], default="postgres")
     parser.add_argument("--rows", type=int, default=1_000_000)
     with contextlib.ExitStack() as exit_stack:

@@ -2,22 +2,18 @@
 
 import argparse
 import re
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path += [str(TREE / "tests/support"), str(TREE / "tests/interop/connect")]
-
-import downloads  # noqa: E402
-
-from apache_connect import ApacheWorker  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from servers import Apache  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness import downloads
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache
+from tests.harness.services import Platform
 
 
 class Cost(NamedTuple):
@@ -28,7 +24,7 @@ class Cost(NamedTuple):
 
 def argument_parser(description: str | None) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=str(TREE / "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", help="Apache Kafka's jars; without them, only Highwater runs")
     parser.add_argument("--rows", type=int, default=100_000)
     return parser

@@ -5,13 +5,11 @@ import argparse
 import json
 import random
 import sys
-from pathlib import Path
 from urllib.parse import urlencode
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/support"))
-
-from cpu_time import cpu_seconds  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 GOAL = 200_000
 FILE_RECORDS = 25_000
@@ -29,7 +27,7 @@ def order(chance: random.Random, number: int) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--records", type=int, default=1_000_000)
     parser.add_argument("--partitions", type=int, default=4)
     options = parser.parse_args()

@@ -14,20 +14,17 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path += [str(TREE / "tests/support"), str(TREE / "tests/interop")]
-
-import corpus  # noqa: E402
-from connect import JVM_OPTIONS  # noqa: E402
-
-from connect_api import cluster_settings  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import Connection, leader_of  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache, Process  # noqa: E402
-from services import Service, services_program, write_properties  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from bench.connect.connect import JVM_OPTIONS
+from tests.harness import corpus
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache, Process
+from tests.harness.services import Service, services_program, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
 TOPIC = "packages"
 KINDS = {"offsets": "highwater mirror", "ours": "our MirrorMaker", "apache": "Apache's MirrorMaker"}
@@ -134,7 +131,7 @@ class Run:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=str(TREE / "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", help="Apache Kafka's jars; without them, only Highwater runs")
     parser.add_argument("--only", choices=KINDS)
     parser.add_argument("--partitions", type=int, default=12)

@@ -9,18 +9,15 @@ import argparse
 import os
 import re
 import resource
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TREE / "tests/support"))
-
-from connect_api import SINK, STRING, create, lines_in, produce  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.connect.connect_api import SINK, STRING, create, lines_in, produce
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 LIMIT_SECONDS = 900
 TOPIC = "idle"
@@ -93,7 +90,7 @@ def measure(pids: dict[str, int], seconds: int) -> dict[str, list[float]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=str(TREE / "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--count", type=int, default=1000, help="N")
     parser.add_argument("--only", choices=["connect", "sql"])
     parser.add_argument("--settle-seconds", type=int, default=100)

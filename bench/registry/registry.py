@@ -7,19 +7,16 @@ import argparse
 import json
 import re
 import subprocess
-import sys
 import tarfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "tests/support"))
-
-from cpu_time import cpu_seconds  # noqa: E402
-from servers import Server, free_port  # noqa: E402
-from services import Http, Platform  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.servers import Server, free_port
+from tests.harness.services import Http, Platform
+from tests.harness.waiting import PATIENCE, until
 
 APICURIO_VERSION = "2.3.1.Final"
 LOOKED_UP = 200
@@ -88,7 +85,7 @@ def lookups_per_cpu_second(urls: list[str], pid: int, seconds: int) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--schemas", type=int, default=100_000)
     parser.add_argument("--seconds", type=int, default=8)
     parser.add_argument("--peer-warm-up", type=int, default=70, help="seconds of load for the JVM to compile")

@@ -18,16 +18,14 @@ import time
 import uuid
 from contextlib import closing
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from access_control import produce_request, succeed, topics_request  # noqa: E402
-from cpu_time import cpu_seconds  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from keyed_records import Record, batch_of  # noqa: E402
-from schema_registry import ok, record, register  # noqa: E402
-from servers import free_port  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.wire.access_control import produce_request, succeed, topics_request
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.keyed_records import Record, batch_of
 
 IN_FLIGHT = 16
 WINDOW_BYTES = 1_000_000

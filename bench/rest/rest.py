@@ -5,12 +5,9 @@ import argparse
 import json
 import os
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/support"))
-
-from services import Platform, Service  # noqa: E402
+from tests.harness.paths import BINARY, built_program
+from tests.harness.services import Platform, Service
 
 EVENT = {"id": 9007199254740993, "page": "/products/42", "agent": "Mozilla/5.0 (X11; Linux x86_64)", "seconds": 1.25}
 SCHEMA = {"type": "record", "name": "Click", "fields": [
@@ -42,8 +39,8 @@ def prepare_ways(platform: Platform) -> tuple[Service, dict[str, list[str]]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
-    parser.add_argument("--load", default="build/release/bin/rest_load")
+    parser.add_argument("--binary", default=BINARY)
+    parser.add_argument("--load", default=built_program("rest_load"))
     parser.add_argument("--rate", type=int, default=1000)
     parser.add_argument("--seconds", type=float, default=0.25, help="of a window")
     parser.add_argument("--rounds", type=int, default=50)

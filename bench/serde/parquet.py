@@ -9,13 +9,10 @@ import sys
 import tempfile
 from typing import Any
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/interop", folder) for folder in ("", "connect", "serde")]
+from tests.harness import corpus, downloads
+from tests.serde.interop.parquet_files import Node, write
 
-import corpus  # noqa: E402
-import downloads  # noqa: E402
-from parquet_files import Node, write  # noqa: E402
-
-sys.path.insert(0, downloads.installed("lake-readers"))
+downloads.make_importable("lake-readers", first=True)
 
 import pyarrow as pa  # noqa: E402
 import pyarrow.parquet as pq  # noqa: E402

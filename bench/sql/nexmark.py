@@ -14,14 +14,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from nexmark_flink import Flink
-from nexmark_lab import Lab, start_query
-from nexmark_queries import QUERIES
-
-from cpu_time import cpu_seconds
-from kafka_wire import Connection
-from services import Platform
-from waiting import until
+from bench.sql.nexmark_flink import Flink
+from bench.sql.nexmark_lab import Lab, start_query
+from bench.sql.nexmark_queries import QUERIES
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection
 
 PARTITIONS = 2
 COMMIT_SECONDS = 2  # the latency of Flink's mini-batches
@@ -125,7 +125,7 @@ def report(costs: dict[str, dict[str, Cost]]) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--engines", nargs="+", choices=["highwater", "flink"], default=["highwater", "flink"])
     parser.add_argument("--queries", nargs="+", choices=QUERIES, default=list(QUERIES), metavar="QUERY")
     parser.add_argument("--events", type=int, default=500_000)

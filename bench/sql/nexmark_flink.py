@@ -6,14 +6,15 @@ import re
 import subprocess
 from pathlib import Path
 
-from nexmark_events import COLUMNS
-from nexmark_lab import TREE, Lab, downloads
-from nexmark_queries import QUERIES
-
-from cpu_time import cpu_seconds
-from servers import Process, free_ports
-from services import Http
-from waiting import PATIENCE, until
+from bench.sql.nexmark_events import COLUMNS
+from bench.sql.nexmark_lab import Lab
+from bench.sql.nexmark_queries import QUERIES
+from tests.harness import downloads
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import ROOT
+from tests.harness.servers import Process, free_ports
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 # What Flink's start scripts derive from the default taskmanager.memory.process.size of 1728m, in MiB.
 MEMORY = {"task.heap.size": 384, "framework.heap.size": 128, "managed.size": 512, "network.min": 128, "network.max": 128,
@@ -54,7 +55,7 @@ class Flink(contextlib.ExitStack):
     def start(self) -> None:
         self.configure()
         class_path = f"{self.folder}:{downloads.installed('flink')}/libs/*"
-        subprocess.run(["javac", "-proc:none", "-cp", class_path, "-d", self.folder, TREE / "bench/java/FlinkJobs.java"], check=True)
+        subprocess.run(["javac", "-proc:none", "-cp", class_path, "-d", self.folder, ROOT / "bench/sql/FlinkJobs.java"], check=True)
         packages = "java.lang java.net java.io java.nio java.text java.time java.util java.util.concurrent java.util.concurrent.atomic sun.nio.ch"
         java = ["java", *(f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in packages.split()), f"-Djava.io.tmpdir={self.folder}", "-cp", class_path]
         unmeasured = [*java, "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]

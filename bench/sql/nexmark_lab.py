@@ -2,22 +2,17 @@
 
 import json
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path += [str(TREE / "tests/support"), str(TREE / "tests/interop/connect")]
+from bench.sql.nexmark_events import COLUMNS, generate
+from bench.sql.nexmark_queries import QUERIES
+from tests.harness import downloads
+from tests.harness.services import Platform, Service
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
-import downloads  # noqa: E402
-from nexmark_events import COLUMNS, generate  # noqa: E402
-from nexmark_queries import QUERIES  # noqa: E402
-
-from kafka_wire import Connection, leader_of  # noqa: E402
-from services import Platform, Service  # noqa: E402
-
-sys.path.append(downloads.installed("duckdb"))
+downloads.make_importable("duckdb")
 
 import duckdb  # noqa: E402
 

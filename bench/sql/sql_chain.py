@@ -7,17 +7,14 @@ import argparse
 import json
 import random
 import statistics
-import sys
 import threading
 import time
 from collections.abc import Mapping
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/support"))
-
-from keyed_records import Record, offset_after, records_in, whole_batches  # noqa: E402
-from services import Platform  # noqa: E402
-from sql_oracle.topics import FETCH, Topics  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.wire.keyed_records import Record, offset_after, records_in, whole_batches
+from tests.sql.oracle.topics import FETCH, Topics
 
 PARTITIONS, KEYS, RATE, WARM_UP_SECONDS = 4, 50, 200, 3
 JOIN = "CREATE STREAM {} AS SELECT e.item AS item, e.shop AS shop, t.n AS n FROM events e LEFT JOIN {} t ON e.item = t.item;"
@@ -65,7 +62,7 @@ def latencies(binary: str, properties: Mapping[str, object], seconds: float) -> 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seconds", type=float, default=15)
     options = parser.parse_args()
     print("| guarantee, commit interval | after query | median, p99 without waiting (ms) | with waiting | commit intervals added per query |\n|---|---|---|---|---|")

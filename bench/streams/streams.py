@@ -16,18 +16,15 @@ import re
 import signal
 import struct
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TREE / "tests/support"))
-
-from cpu_time import cpu_seconds  # noqa: E402
-from kafka_wire import Connection, leader_of, string  # noqa: E402
-from servers import Apache, Process, free_ports  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.cpu_time import cpu_seconds
+from tests.harness.paths import BINARY, JARS_SCRIPT, ROOT, built_program
+from tests.harness.servers import Apache, Process, free_ports
+from tests.harness.services import Platform
+from tests.harness.wire.kafka_wire import Connection, leader_of, string
 
 PARTITIONS = 2
 CACHE = 32 << 20
@@ -117,9 +114,9 @@ class Bench:
         return self.program([self.options.program], job, output)
 
     def kafka_streams(self, job: str, output: str) -> Iterator[list[int]]:
-        jars = subprocess.check_output([TREE / "tests/support/apache/jars.sh"], text=True).strip()
+        jars = subprocess.check_output([JARS_SCRIPT], text=True).strip()
         if not (self.folder / "StreamsJobs.class").exists():
-            subprocess.run(["javac", "-proc:none", "-cp", f"{jars}/*", "-d", self.folder, TREE / "bench/java/StreamsJobs.java"], check=True)
+            subprocess.run(["javac", "-proc:none", "-cp", f"{jars}/*", "-d", self.folder, ROOT / "bench/streams/StreamsJobs.java"], check=True)
         return self.program([*Apache(jars, str(self.folder)).java, "StreamsJobs"], job, output)
 
     def sql(self, job: str, output: str) -> Iterator[list[int]]:
@@ -190,8 +187,8 @@ class Bench:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
-    parser.add_argument("--program", default="build/release/bin/streams_jobs")
+    parser.add_argument("--binary", default=BINARY)
+    parser.add_argument("--program", default=built_program("streams_jobs"))
     parser.add_argument("--baseline", help="the highwater program of another build, whose SQL server is then a peer")
     parser.add_argument("--flink", help="a script with the commands 'start PORT', 'sql FILE' and 'stop', and pid files in $PEERS_DIR/flink/run")
     parser.add_argument("--flink-state", choices=["rocksdb", "hashmap"], default="rocksdb")

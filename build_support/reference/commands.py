@@ -2,14 +2,17 @@
 
 import re
 import subprocess
+from typing import Any
 
-import help_text
-from markdown import code, header, table, text
+from build_support.reference.markdown import code, header, table, text
+from tests.harness.paths import load_script
+
+help_text = load_script("packaging/help_text.py")
 
 TOOLS_HEADING = "Apache Kafka tools"
 
 
-def describe(program: str, words: tuple[str, ...], page: help_text.Help, inherited: list[help_text.Entry]) -> list[str]:
+def describe(program: str, words: tuple[str, ...], page: Any, inherited: list[Any]) -> list[str]:
     """A section for a command, and one for each of its subcommands. An option of the parent command is not repeated."""
     options = [entry for entry in page.entries if entry.name not in page.commands and "--help" not in entry.name]
     lines = [f"{'#' * (len(words) + 1)} highwater {' '.join(words)}", "", text(page.about), ""]

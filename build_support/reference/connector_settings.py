@@ -3,8 +3,8 @@
 import urllib.parse
 from typing import NamedTuple
 
-from markdown import code, header, table, text
-from services import Http
+from build_support.reference.markdown import code, header, table, text
+from tests.harness.services import Http
 
 SECTIONS = {"Connectors": ("source", "sink"), "Transformations": ("transformation",), "Predicates": ("predicate",),
             "Converters": ("converter", "header_converter")}

@@ -4,9 +4,9 @@ import re
 import subprocess
 from pathlib import Path
 
-from servers import Process
-from services import Http
-from waiting import PATIENCE, until
+from tests.harness.servers import Process
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 
 def run(command: list[str], records: str = "") -> None:

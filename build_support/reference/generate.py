@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`generate.py HIGHWATER FOLDER` writes the pages of docs/reference from what the running programs say. highwater-services must lie
 beside HIGHWATER. The pages hold no version and nothing of this machine."""
 
@@ -7,15 +6,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[2]
-sys.path += [str(TREE / "packaging"), str(TREE / "tests" / "support")]
-
-import commands  # noqa: E402
-import connector_settings  # noqa: E402
-import metrics  # noqa: E402
-import sql_functions  # noqa: E402
-from dev_cluster import DevCluster  # noqa: E402
-from servers import free_ports  # noqa: E402
+from build_support.reference import commands, connector_settings, metrics, sql_functions
+from build_support.reference.dev_cluster import DevCluster
+from tests.harness.servers import free_ports
 
 # By default, a share consumer gets its partitions only after five seconds.
 QUICK_SHARE_GROUPS = ("--override=group.share.min.heartbeat.interval.ms=100", "--override=group.share.heartbeat.interval.ms=100")

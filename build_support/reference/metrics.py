@@ -4,12 +4,12 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from dev_cluster import DevCluster, run
-from markdown import code, header, table, text
-from servers import Process
-from services import Http
-from sql_functions import execute
-from waiting import PATIENCE, until
+from build_support.reference.dev_cluster import DevCluster, run
+from build_support.reference.markdown import code, header, table, text
+from build_support.reference.sql_functions import execute
+from tests.harness.servers import Process
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 # Whether these are served depends on the machine.
 LEFT_OUT = ("highwater_log_dir_time_until_full_seconds", "kafka_server_kafkaserver_linux_disk_read_bytes",

@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from markdown import code, header, table
-from services import Http
+from build_support.reference.markdown import code, header, table
+from tests.harness.services import Http
 
 
 def execute(server: Http, statements: str) -> Any:

@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Protocol, Self
 
-from kafka_wire import Connection, string
-from node import BOTH, Node, Settings, random_id
-from servers import Apache
-from waiting import PATIENCE, until
+from tests.harness.node import BOTH, Node, Settings, random_id
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, string
 
 CONTROLLER = 100
 INVALID_REPLICA_ASSIGNMENT = 39

@@ -1,6 +1,6 @@
 """Measures delays in a node's own CPU time, which other processes on the machine do not inflate.
 
-bench/responsiveness.sh sets HIGHWATER_WALL_CLOCK=1 to apply the same limits to wall-clock time on a quiet machine."""
+bench/broker/responsiveness.sh sets HIGHWATER_WALL_CLOCK=1 to apply the same limits to wall-clock time on a quiet machine."""
 
 import functools
 import os
@@ -9,7 +9,7 @@ import socket
 import time
 from pathlib import Path
 
-from waiting import PATIENCE
+from tests.harness.waiting import PATIENCE
 
 WALL_CLOCK = os.environ.get("HIGHWATER_WALL_CLOCK") == "1"
 

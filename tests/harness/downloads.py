@@ -1,4 +1,4 @@
-"""Downloads the servers and libraries of the connector tests, once. HIGHWATER_PEERS names the cache folder.
+"""Downloads the servers and libraries of tests and benchmarks, once. HIGHWATER_PEERS names the cache folder.
 
 The search servers run as `nobody` when root starts them, so that user must be able to reach the folder.
 """
@@ -119,6 +119,14 @@ def installed(name):
         os.makedirs(CACHE, exist_ok=True)
         INSTALLERS[name](folder)
         open(f"{folder}/.complete", "w", encoding="utf-8").close()
+    return folder
+
+
+def make_importable(name: str, first: bool = False) -> str:
+    """Returns the folder of these Python packages. With `first`, they take precedence over those of the system."""
+    folder = installed(name)
+    if folder not in sys.path:
+        sys.path.insert(0 if first else len(sys.path), folder)
     return folder
 
 

@@ -2,10 +2,10 @@
 
 import struct
 
-from clusters import INVALID_REPLICA_ASSIGNMENT, Cluster, placements_on
-from kafka_wire import Connection, string
-from node import Node
-from waiting import PATIENCE, until
+from tests.harness.clusters import INVALID_REPLICA_ASSIGNMENT, Cluster, placements_on
+from tests.harness.node import Node
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, string
 
 TOPIC_ALREADY_EXISTS = 36
 

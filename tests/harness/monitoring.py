@@ -6,15 +6,16 @@ import re
 from contextlib import closing
 from pathlib import Path
 
-from access_control import errors, succeed
-from group_client import Speaker, commit
-from kafka_wire import Connection, record_batch
-from clusters import Cluster
-from node import BOTH
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.paths import ROOT
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors, succeed
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
-PACKAGING = Path(__file__).resolve().parents[2] / "packaging"
+PACKAGING = ROOT / "packaging"
 ENTRYPOINT = str(PACKAGING / "container-entrypoint.sh")
 LABEL = r'(\w+)="((?:[^"\\]|\\[\\"n])*)"'
 

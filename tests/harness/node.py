@@ -8,9 +8,9 @@ import signal
 import subprocess
 from collections.abc import Mapping, Sequence
 
-from kafka_wire import Connection
-from servers import Apache, Process, free_port, wait_for_port
-from waiting import PATIENCE, until
+from tests.harness.servers import Apache, Process, free_port, wait_for_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 BOTH = "broker,controller"
 OTHER = {"apache": "highwater", "highwater": "apache"}

@@ -7,8 +7,8 @@ import socket
 import subprocess
 import time
 
-from waiting import PATIENCE
-
+from tests.harness.paths import APACHE
+from tests.harness.waiting import PATIENCE
 
 RESERVATIONS = []
 # A sink without keys must find neither the developer's AWS credentials nor an instance's metadata service.
@@ -126,7 +126,7 @@ class Apache:
         self.java = self.java_with("-Xmx1g", "-XX:+UseSerialGC", *flags)
 
     def java_with(self, *flags):
-        log4j = os.path.join(os.path.dirname(os.path.abspath(__file__)), "apache", "log4j2.yaml")
+        log4j = APACHE / "log4j2.yaml"
         return ["java", *flags, f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{self.classes}:{self.jars}/*"]
 
     def server_java(self, heap):

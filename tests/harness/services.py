@@ -17,9 +17,9 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from node import Node
-from servers import Process, Server, free_port
-from waiting import PATIENCE, until
+from tests.harness.node import Node
+from tests.harness.servers import Process, Server, free_port
+from tests.harness.waiting import PATIENCE, until
 
 CLIENT_PREFIXES = {"registry": "kafkastore.", "rest": "client.", "sample": "client."}
 # Tests write records with timestamps near 0, which the first check, after 30 s by default, would delete.

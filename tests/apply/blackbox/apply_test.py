@@ -7,15 +7,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-from page_runner import PageTest, commands_of
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.clusters import Cluster
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform, write_properties
 
-from clusters import Cluster
-from connect_api import cluster_settings
-from schema_registry import ok, record, register
-from services import Platform, write_properties
-
-(EXAMPLE,) = re.findall(r"(?s)```yaml\n(.*?)```", (Path(__file__).parents[2] / "docs/apply.md").read_text(encoding="utf-8"))
+(EXAMPLE,) = re.findall(r"(?s)```yaml\n(.*?)```", (DOCS / "apply.md").read_text(encoding="utf-8"))
 SECRETS = {"shop/password": 'pa"ss w\\ord', "hook/url": "http://127.0.0.1:9/hooks/t0ken", "hook/http.api.url": "http://127.0.0.1:9/hooks/t0ken"}
 STRIMZI = """
 apiVersion: kafka.strimzi.io/v1beta2

@@ -5,17 +5,38 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-from access_control import (ANY_ACL, CREATE_ACLS, DELETE_ACLS, DENY, DESCRIBE_ACLS, PREFIXED, SETTINGS, STANDARD_AUTHORIZER, Kind, Op, Right,
-                            acl_count, create_acls, errors, fetch_request, fetched, fields, lock_down, on_cluster, produce_request, succeed,
-                            topics_request)
-from access_matrix import CLUSTER_SETTINGS, Matrix
-from clusters import CONTROLLER, Cluster
-from group_client import Speaker, apis
-from kafka_wire import record_batch
-from servers import free_port, wait_for_port
-from waiting import PATIENCE, until
+from tests.broker.support.access_matrix import CLUSTER_SETTINGS, Matrix
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port, wait_for_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import (
+    ANY_ACL,
+    CREATE_ACLS,
+    DELETE_ACLS,
+    DENY,
+    DESCRIBE_ACLS,
+    PREFIXED,
+    SETTINGS,
+    STANDARD_AUTHORIZER,
+    Kind,
+    Op,
+    Right,
+    acl_count,
+    create_acls,
+    errors,
+    fetch_request,
+    fetched,
+    fields,
+    lock_down,
+    on_cluster,
+    produce_request,
+    succeed,
+    topics_request,
+)
+from tests.harness.wire.group_client import Speaker, apis
+from tests.harness.wire.kafka_wire import record_batch
 
 CLIENT = "127.0.0.2"
 READ = Right(Op.READ, Kind.TOPIC, "orders")

@@ -12,20 +12,20 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import BINARY, run
+from tests.broker.support.backup_load import Load, command, create, fetch_when_ready, node_in, read_all
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.faults.small_disks import MIB, occupy
+from tests.harness.node import BOTH, JOURNAL, Node
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.storage.tiering import TIERED_TOPIC, Partition, intervals, objects_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led, record_batch
 
-import damage
-from backup_load import Load, command, create, fetch_when_ready, node_in, read_all
-from clusters import Cluster, placement_of
-from kafka_wire import Connection, delete_records, produce_when_led, record_batch
-from node import BOTH, JOURNAL, Node
-from power_cut import Disk, is_available
-from small_disks import MIB, occupy
-from tiering import TIERED_TOPIC, Partition, intervals, objects_in
-from waiting import PATIENCE, until
-
-PAGE = (Path(__file__).parents[2] / "docs" / "backups.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "backups.md").read_text(encoding="utf-8")
 BACK_UP, RESTORE, ACCEPT_ALL, RESTORE_ALL, RESTORE_TIERED, FROM_SNAPSHOT, ACCEPT_METADATA = re.findall(r"(?s)```sh\n(.*?)```", PAGE)
 NOBODY = 65534
 

@@ -5,7 +5,7 @@ import os
 import socket
 import unittest
 
-from harness import NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
 
 BAD_CONFIGURATION = 78
 

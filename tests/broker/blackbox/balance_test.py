@@ -4,14 +4,13 @@ import re
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import BINARY
+from tests.broker.support.balance_lab import TOPIC, Lab, poll
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.clusters import CONTROLLER
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.waiting import PATIENCE
 
-from balance_lab import TOPIC, Lab, poll
-from clusters import CONTROLLER
-from waiting import PATIENCE
-
-PAGE = Path(__file__).parents[2] / "docs" / "balancing.md"
+PAGE = DOCS / "balancing.md"
 
 
 class Balance(DocTest):

@@ -9,10 +9,10 @@ import subprocess
 import time
 import unittest
 
-from harness import BINARY, NodeTest
-
-from servers import free_port
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE
 
 SOON = 30  # seconds; it takes three to ten, and Apache's tools take 60 to 120
 NOWHERE = "nowhere.invalid:9092"

@@ -7,11 +7,10 @@ import struct
 import time
 import unittest
 
-from harness import NodeTest
-
-from config_requests import SET, TOPIC, incremental_alter
-from kafka_wire import Connection, crc32c, varint
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import Connection, crc32c, varint
 
 OK = 0
 KEYS = 1000

@@ -4,7 +4,7 @@
 import os
 import unittest
 
-from harness import NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
 
 BAD_CONFIGURATION = 78
 

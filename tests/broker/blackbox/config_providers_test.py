@@ -4,14 +4,13 @@ import os
 import unittest
 from pathlib import Path
 
-from harness import run
-from sasl_harness import ACCOUNTS, SaslTest
-
-from certificates import Authority, connect_tls
-from config_requests import BROKER, SET, incremental_alter
-from identity_providers import openssl
-from sasl_client import client_settings
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.cases.sasl_case import ACCOUNTS, SaslTest
+from tests.harness.security.certificates import Authority, connect_tls
+from tests.harness.security.identity_providers import openssl
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, SET, incremental_alter
+from tests.harness.wire.sasl_client import client_settings
 
 INVALID_REQUEST = 42
 PACKAGE = "org.apache.kafka.common.config.provider"

@@ -5,11 +5,11 @@ import struct
 import time
 import unittest
 
-from harness import NodeTest
-from measure_test import rss_mib
-from many_connections_test import API_VERSIONS, ask, connect
-from messages import load_apis
-from waiting import PATIENCE, until
+from tests.broker.blackbox.many_connections_test import API_VERSIONS, ask, connect
+from tests.broker.blackbox.resource_usage_test import rss_mib
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.messages import load_apis
 
 WAITING_SECONDS = 1  # without an answer for so long, a client is kept waiting
 ALTER_CLIENT_QUOTAS, INCREMENTAL_ALTER_CONFIGS = 49, 44

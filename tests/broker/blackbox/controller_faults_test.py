@@ -5,14 +5,15 @@ import glob
 import os
 import unittest
 
-from harness import BINARY, NodeTest
-from cut_network import CuttableQuorum
-from faulty_disk import FaultyDisk
-from kafka_wire import Connection
-from leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
-from monitoring import Scrape
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.faults.cut_network import CuttableQuorum
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
+from tests.harness.monitoring import Scrape
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3)
 BROKER_CLIENTS = -1

@@ -8,13 +8,12 @@ import shutil
 import signal
 import unittest
 
-from harness import NodeTest, run
-
-from damage import content
-from kafka_wire import delete_records, fetch_when_led, leader_of, produce_when_led
-from keyed_records import records_in
-from node import JOURNAL
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.faults.damage import content
+from tests.harness.node import JOURNAL
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import delete_records, fetch_when_led, leader_of, produce_when_led
+from tests.harness.wire.keyed_records import records_in
 
 OUT_OF_RANGE = 1
 SUSPECT = "t-0 is suspect and will not lead: {}/t-0 was copied after a crash"

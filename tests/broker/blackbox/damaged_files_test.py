@@ -6,12 +6,11 @@ import shutil
 import signal
 import unittest
 
-from harness import NodeTest, run
-from node import NodeProcess as Node
-
-from config_requests import SET, TOPIC, incremental_alter
-from kafka_wire import crc32c, fetch_when_led, produce_when_led
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.node import NodeProcess as Node
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import crc32c, fetch_when_led, produce_when_led
 
 OK, STORAGE_ERROR = 0, 56
 RECORDS = 60

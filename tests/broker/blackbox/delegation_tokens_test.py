@@ -4,9 +4,9 @@ import base64
 import hmac
 import unittest
 
-from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
-from sasl_client import SCRAM, client_settings, password_settings
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SCRAM, client_settings, password_settings
 
 DISABLED, NOT_FOUND, OWNER_MISMATCH, NOT_ALLOWED, AUTHORIZATION_FAILED, EXPIRED, INVALID_PRINCIPAL_TYPE = range(61, 68)
 TOPIC_AUTHORIZATION_FAILED = 29

@@ -6,12 +6,11 @@ import shutil
 import signal
 import unittest
 
-from harness import NodeTest, run
-from kafka_wire import Connection
-from waiting import PATIENCE, until
-
-from node import NodeProcess
-from servers import free_ports
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.node import NodeProcess
+from tests.harness.servers import free_ports
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 NODES = (1, 2, 3)
 

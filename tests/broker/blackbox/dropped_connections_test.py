@@ -6,12 +6,13 @@ import subprocess
 import unittest
 from contextlib import closing
 
-from harness import BINARY, NodeTest
-from kafka_wire import Connection
-from clusters import Cluster
-from node import BOTH
-from relay import Relay
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.faults.relay import Relay
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 # No session expires and no regular heartbeat is sent during a test, however busy the machine is.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "broker.heartbeat.interval.ms": "1200000"}

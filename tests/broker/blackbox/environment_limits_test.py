@@ -6,10 +6,11 @@ import socket
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
-from kafka_wire import leader_of, produce_when_led
-from servers import Server, free_port
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.servers import Server, free_port
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.kafka_wire import leader_of, produce_when_led
 
 
 class Surroundings(NodeTest):

@@ -2,11 +2,12 @@
 
 import unittest
 
-from harness import BINARY, NodeTest
-from kafka_wire import Connection
-from clusters import Cluster
-from node import BOTH
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3, 4, 5)
 NO_ERROR, TOPIC_EXISTS = 0, 36

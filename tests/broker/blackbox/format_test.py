@@ -3,9 +3,8 @@
 import os
 import unittest
 
-from harness import NodeTest, run
-
-from servers import free_port
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.servers import free_port
 
 CLUSTER = "AAAAAAAAAAAAAAAAAAAABQ"
 DIRECTORY = "e-6uE0GZChrqGjWdbHok9Q"

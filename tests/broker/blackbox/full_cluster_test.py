@@ -1,15 +1,15 @@
-"""Three nodes on small file systems. tests/interop/full_disks.py fills them with real records."""
+"""Three nodes on small file systems. tests/broker/interop/full_disks.py fills them with real records."""
 
 import unittest
 from contextlib import ExitStack
 
-from harness import BINARY, NodeTest
-
-from kafka_wire import Connection, delete_records, record_batch
-from leader_changes import create_led_by, in_sync, leader_on, wait_in_sync
-from power_cut import is_available
-from small_disks import MIB, fill, free_bytes, start_cluster, wait_writable
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.faults.power_cut import is_available
+from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, wait_writable
+from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_in_sync
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 
 LARGE = record_batch([bytes(200_000)])
 

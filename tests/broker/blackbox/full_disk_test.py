@@ -7,19 +7,19 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from harness import BINARY, NodeTest, run
-
-import txn_client
-from group_client import Speaker, commit
-from kafka_wire import Connection, delete_records, fetch_when_led, record_batch
-from keyed_records import Record, batch_of, records_in
-from monitoring import Scrape, wait_ready
-from node import Node
-from power_cut import Disk, is_available
-from servers import free_port
-from small_disks import KAFKA_STORAGE_ERROR, MIB, PROMPT_DELETION, RESERVE, fill, free_bytes, occupy, usable_bytes, wait_writable
-from tiering import EARLIEST, TIERED_TOPIC, Partition
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.faults.small_disks import KAFKA_STORAGE_ERROR, MIB, PROMPT_DELETION, RESERVE, fill, free_bytes, occupy, usable_bytes, wait_writable
+from tests.harness.monitoring import Scrape, wait_ready
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.storage.tiering import EARLIEST, TIERED_TOPIC, Partition
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.kafka_wire import Connection, delete_records, fetch_when_led, record_batch
+from tests.harness.wire.keyed_records import Record, batch_of, records_in
 
 LARGE, SMALL = record_batch([bytes(200_000)]), record_batch([b"small"])
 NO_SPACE = "no space left"

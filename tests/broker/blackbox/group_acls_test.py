@@ -5,18 +5,29 @@ import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from sasl_harness import SaslTest
-
-from access_control import DENY, PREFIXED, STANDARD_AUTHORIZER, Op, errors, fetch_request, fetched
-from certificates import Authority
-from group_rights import (ABSENT, CLUSTER_DENIED, DISABLED, NO_DIRECTORY, PRESENT, TOPIC_DENIED, UNAVAILABLE, acl, grant, look_up, may_write,
-                          own_groups)
-from identity_providers import OAuthProvider, SigningKey
-from kafka_wire import produce_when_led
-from ldap_server import GROUPS, HANDLER, PASSWORD, READER, SLAPD, USERS, LdapServer, group, group_dn, person, user_dn
-from sasl_client import SCRAM, SaslConnection
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import SaslTest
+from tests.harness.security.certificates import Authority
+from tests.harness.security.identity_providers import OAuthProvider, SigningKey
+from tests.harness.security.ldap_server import GROUPS, HANDLER, PASSWORD, READER, SLAPD, USERS, LdapServer, group, group_dn, person, user_dn
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import DENY, PREFIXED, STANDARD_AUTHORIZER, Op, errors, fetch_request, fetched
+from tests.harness.wire.group_rights import (
+    ABSENT,
+    CLUSTER_DENIED,
+    DISABLED,
+    NO_DIRECTORY,
+    PRESENT,
+    TOPIC_DENIED,
+    UNAVAILABLE,
+    acl,
+    grant,
+    look_up,
+    may_write,
+    own_groups,
+)
+from tests.harness.wire.kafka_wire import produce_when_led
+from tests.harness.wire.sasl_client import SCRAM, SaslConnection
 
 NODE = {SCRAM[0]: {"username": "node", "password": "node-secret"}}
 AUTHORIZER = {"authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:node;User:ANONYMOUS;Group:admins"}

@@ -3,11 +3,25 @@
 import unittest
 from typing import Any
 
-from harness import NodeTest
-from kafka_wire import leader_of
-
-from group_client import (COMMIT, CONSUMER_DESCRIBE, CONSUMER_HEARTBEAT, DESCRIBE, FETCH, FIND_COORDINATOR, JOIN, LEAVE, LIST, SYNC,
-                          ClassicMember, Speaker, commit, find_coordinator, gather)
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.wire.group_client import (
+    COMMIT,
+    CONSUMER_DESCRIBE,
+    CONSUMER_HEARTBEAT,
+    DESCRIBE,
+    FETCH,
+    FIND_COORDINATOR,
+    JOIN,
+    LEAVE,
+    LIST,
+    SYNC,
+    ClassicMember,
+    Speaker,
+    commit,
+    find_coordinator,
+    gather,
+)
+from tests.harness.wire.kafka_wire import leader_of
 
 HEARTBEAT, API_VERSIONS, DELETE_GROUPS, OFFSET_DELETE, METADATA = 12, 18, 42, 47, 3
 (NONE, UNKNOWN_TOPIC, COORDINATOR_NOT_AVAILABLE, ILLEGAL_GENERATION, INCONSISTENT_PROTOCOL, INVALID_GROUP, UNKNOWN_MEMBER,

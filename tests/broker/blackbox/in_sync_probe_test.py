@@ -2,11 +2,11 @@
 
 import unittest
 
-from doc_runner import DocTest
-from harness import BINARY, run
-
-from monitoring import MonitoredCluster, get, wait_ready
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.monitoring import MonitoredCluster, get, wait_ready
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
 PROBE = "/readyz/in-sync"
 

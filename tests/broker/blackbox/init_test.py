@@ -1,11 +1,11 @@
-#!/usr/bin/env python3
 """`highwater init` tells what happens to each key and each directory, and leaves the disk as it is."""
 
 import os
 import subprocess
 import unittest
 
-from harness import NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.paths import BINARY
 
 
 class Init(NodeTest):
@@ -83,7 +83,7 @@ class Init(NodeTest):
     def test_the_commands_told_are_the_way_there(self):
         config = self.config()
         done = run("init", "--from", config)
-        ours = "highwater() { %s \"$@\"; }; " % os.environ.get("HIGHWATER", os.path.abspath("build/release/bin/highwater"))
+        ours = "highwater() { %s \"$@\"; }; " % BINARY
         formatted = subprocess.run(["bash", "-c", ours + self.line(done, "highwater format")], capture_output=True, text=True, timeout=60)
         self.assertEqual(formatted.returncode, 0, formatted.stderr)
         self.assertIn(f"highwater server {config}", done.stdout)

@@ -1,5 +1,5 @@
 """The journal of one node. A power cut is imitated: kill -9, and the segment loses what only the journal has synced.
-tests/interop/power_cuts.py has real ones."""
+tests/broker/interop/power_cuts.py has real ones."""
 
 import ctypes
 import glob
@@ -8,13 +8,12 @@ import shutil
 import struct
 import unittest
 
-from harness import NodeTest, run
-
-from damage import content, flip
-from kafka_wire import fetch_when_led, leader_of, produce_when_led, record_batch
-from keyed_records import records_in
-from node import JOURNAL
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.faults.damage import content, flip
+from tests.harness.node import JOURNAL
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import fetch_when_led, leader_of, produce_when_led, record_batch
+from tests.harness.wire.keyed_records import records_in
 
 
 def dirty_bytes(path: str) -> int:

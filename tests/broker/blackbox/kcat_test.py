@@ -5,8 +5,8 @@ import shutil
 import subprocess
 import unittest
 
-from harness import NodeTest
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE
 
 
 def kcat(*arguments, data=None):

@@ -3,10 +3,10 @@
 import subprocess
 import unittest
 
-from sasl_harness import SaslTest
-from harness import BINARY
-from identity_providers import Kdc
-from sasl_client import client_settings
+from tests.harness.cases.sasl_case import SaslTest
+from tests.harness.paths import BINARY
+from tests.harness.security.identity_providers import Kdc
+from tests.harness.wire.sasl_client import client_settings
 
 SERVICE = {"sasl.kerberos.service.name": "kafka"}
 RULES = "sasl.kerberos.principal.to.local.rules"

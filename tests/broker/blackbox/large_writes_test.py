@@ -9,9 +9,8 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import NodeTest
-
-from kafka_wire import fetch_when_led, produce_when_led, record_batch
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.wire.kafka_wire import fetch_when_led, produce_when_led, record_batch
 
 # Around the block size, the default of highwater.large.write.bytes, and far above.
 VALUE_SIZES = (10, 4000, 70_000, 140_001, 300_000)

@@ -5,17 +5,15 @@ import signal
 import socket
 import struct
 import unittest
-from pathlib import Path
 
-from sasl_harness import SaslTest
-
-from certificates import Authority
-from harness import BINARY
-from ldap_server import PASSWORD, READER, SLAPD, SUFFIX, USERS, LdapServer, person
-from sasl_client import SCRAM, Refused, client_settings, password_settings
-from servers import free_port
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import SaslTest
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.security.certificates import Authority
+from tests.harness.security.ldap_server import PASSWORD, READER, SLAPD, SUFFIX, USERS, LdapServer, person
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SCRAM, Refused, client_settings, password_settings
 
 HANDLER = "io.confluent.security.auth.provider.ldap.LdapAuthenticateCallbackHandler"
 MECHANISMS = {SCRAM[0]: {"username": "node", "password": "node-secret"}, "PLAIN": {}}
@@ -83,7 +81,7 @@ class Ldap(SaslTest):
         self.assertIn(f"{CREDENTIALS}=null sensitive=true", self.tool("configs", password_settings("PLAIN", "ann"), "--describe", "--all", "--broker", "1"))
 
     def test_the_example_of_the_manual_works_and_maps_names(self):
-        page = (Path(__file__).parents[2] / "docs/security.md").read_text(encoding="utf-8")
+        page = (DOCS / "security.md").read_text(encoding="utf-8")
         example = re.search(r"(?s)## LDAP.*?```properties\n(.*?)```", page)[1]
         settings = dict(line.split("=", 1) for line in example.replace("dc=com", "dc=test").splitlines())
         self.start(MECHANISMS, settings | {URL: f"ldaps://127.0.0.1:{free_port()} {self.directory.tls_url}", CREDENTIALS: PASSWORD,

@@ -8,19 +8,17 @@ import signal
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import BINARY, run
-
-import damage
-from clusters import CONTROLLER, Cluster, placement_of, placements_of
-from damage import log_bytes, wait_in_sync
-from kafka_wire import record_batch
-from monitoring import Scrape
-from node import BOTH
-from servers import free_port
-from waiting import PATIENCE, until
-
-DOCS = Path(__file__).parents[2] / "docs"
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of, placements_of
+from tests.harness.faults import damage
+from tests.harness.faults.damage import log_bytes, wait_in_sync
+from tests.harness.monitoring import Scrape
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import record_batch
 
 
 def commands_of(page, pattern):

@@ -8,15 +8,15 @@ import shutil
 import unittest
 import uuid
 
-from harness import BINARY, NodeTest
-
-import damage
-from access_control import errors, succeed
-from clusters import CONTROLLER, Cluster, placement_of
-from config_requests import SET, TOPIC, incremental_alter
-from group_client import Speaker
-from kafka_wire import Connection, fetch_when_led, record_batch
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors, succeed
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, record_batch
 
 ALTER_LOG_DIRS, REASSIGN, REGISTER_BROKER = 34, 45, 62
 FEATURES = ("metadata.version", "kraft.version", "eligible.leader.replicas.version", "group.version", "share.version", "streams.version",

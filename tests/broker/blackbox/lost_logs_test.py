@@ -7,13 +7,13 @@ import struct
 import tempfile
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-import damage
-from clusters import CONTROLLER, Cluster, placement_of
-from config_requests import SET, TOPIC, incremental_alter
-from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
 
 NONE, OFFSET_OUT_OF_RANGE, NOT_LEADER, STORAGE_ERROR = 0, 1, 6, 56
 RECORDS = 12

@@ -9,9 +9,9 @@ import struct
 import time
 import unittest
 
-from harness import NodeTest
-from cpu_time import loop_seconds_until_readable
-from measure_test import idle_percent, rss_mib
+from tests.broker.blackbox.resource_usage_test import idle_percent, rss_mib
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.cpu_time import loop_seconds_until_readable
 
 CONNECTIONS = 20_000
 SPARE_DESCRIPTORS = 500  # of the node, for what is not a client, and of this process

@@ -4,9 +4,9 @@ import os
 import struct
 import unittest
 
-from harness import NodeTest, run
-from kafka_wire import fetch_when_led, produce_when_led, record_batch, string
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import fetch_when_led, produce_when_led, record_batch, string
 
 PARTITIONS = 1000
 

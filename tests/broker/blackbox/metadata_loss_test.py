@@ -6,13 +6,13 @@ import shutil
 import struct
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-import damage
-from clusters import CONTROLLER, Cluster
-from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
-from node import BOTH, Node
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.faults import damage
+from tests.harness.node import BOTH, Node
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
 
 METADATA = "__cluster_metadata-0"
 UNKNOWN_TOPIC = 3

@@ -8,21 +8,20 @@ import tempfile
 import time
 import unittest
 
-from harness import BINARY, run
-from tiered_harness import OneNodeTest
-
-import access_control
-import damage
-import txn_client
-from access_control import Kind, Op, Right
-from clusters import Cluster, placement_of
-from config_requests import DELETE, SET, TOPIC, incremental_alter
-from group_client import Speaker
-from kafka_wire import Connection, delete_records, record_batch
-from keyed_records import Record, batch_of, offset_after, records_in, whole_batches
-from mirror_appends import KEY, WIDEST_GAP, append, append_all, at, create_topic, gap, gaps, sealed
-from tiering import LATEST
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.cases.tiered_case import OneNodeTest
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.paths import BINARY
+from tests.harness.storage.tiering import LATEST
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import access_control, txn_client
+from tests.harness.wire.access_control import Kind, Op, Right
+from tests.harness.wire.config_requests import DELETE, SET, TOPIC, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
+from tests.harness.wire.keyed_records import Record, batch_of, offset_after, records_in, whole_batches
+from tests.harness.wire.mirror_appends import KEY, WIDEST_GAP, append, append_all, at, create_topic, gap, gaps, sealed
 
 OUT_OF_RANGE, CORRUPT, TIMED_OUT, TOO_LARGE, DENIED, INVALID_CONFIG, POLICY, INVALID_RECORD = 1, 2, 7, 18, 29, 40, 44, 87
 SETTINGS = {"highwater.cores": 2, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,

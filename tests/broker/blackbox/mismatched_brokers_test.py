@@ -6,10 +6,10 @@ import re
 import shutil
 import unittest
 
-from harness import STARTED, NodeTest, run  # isort: skip  (it knows where the others are)
-from group_client import Speaker
-from kafka_wire import fetch_when_led, leader_of, produce_when_led
-from servers import free_port
+from tests.harness.cases.node_case import STARTED, NodeTest, run  # isort: skip  (it knows where the others are)
+from tests.harness.servers import free_port
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import fetch_when_led, leader_of, produce_when_led
 
 FETCH = 1
 NO_ERROR, OFFSET_OUT_OF_RANGE, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 0, 1, 74, 75

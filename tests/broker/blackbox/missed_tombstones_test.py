@@ -7,14 +7,14 @@ import signal
 import time
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-import damage
-from clusters import Cluster, placement_of
-from config_requests import BROKER, SET, TOPIC, incremental_alter
-from kafka_wire import NOT_LEADER, Connection
-from keyed_records import Record, batch_of, records_in
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import NOT_LEADER, Connection
+from tests.harness.wire.keyed_records import Record, batch_of, records_in
 
 KEPT_FOR_A_DAY = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01"}
 COMPACTED = {**KEPT_FOR_A_DAY, "delete.retention.ms": "1"}

@@ -10,18 +10,18 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from http.client import HTTPException
 
-from doc_runner import DocTest
-from harness import BINARY, run
-
-from access_control import succeed, topics_request
-from certificates import Authority
-from group_client import Speaker, commit
-from kafka_wire import produce_when_led, record_batch
-from monitoring import PACKAGING, MonitoredCluster, Scrape, get
-from clusters import Cluster
-from servers import free_port
-from tiering import intervals, objects_in
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.clusters import Cluster
+from tests.harness.monitoring import PACKAGING, MonitoredCluster, Scrape, get
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
+from tests.harness.servers import free_port
+from tests.harness.storage.tiering import intervals, objects_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed, topics_request
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.kafka_wire import produce_when_led, record_batch
 
 TRAFFIC = "kafka_server_brokertopicmetrics_"
 MARKUP = '<b>"} 1\nup{a="\\é'

@@ -8,10 +8,9 @@ import struct
 import threading
 import unittest
 
-from harness import NodeTest
-
-import kafka_wire
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import kafka_wire
 
 FIRST_TOPIC, SECOND_TOPIC = 100, 700  # requests; whoever has moved once needs 256 of one mind to move again
 BURST = 50  # sent at once, while the one before is not answered yet

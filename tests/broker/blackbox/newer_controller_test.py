@@ -8,13 +8,13 @@ import threading
 import time
 import unittest
 
-from harness import BINARY, NodeTest
-from kafka_wire import record_batch, uvarint
-from messages import Reader, Writer, load_apis
-from clusters import Cluster
-from node import Node
-
-from servers import Process
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import Process
+from tests.harness.wire.kafka_wire import record_batch, uvarint
+from tests.harness.wire.messages import Reader, Writer, load_apis
 
 APIS = load_apis()
 FETCH, API_VERSIONS = 1, 18

@@ -6,15 +6,15 @@ import os
 import time
 import unittest
 
-from harness import BINARY, NodeTest, run
-from log_directories_test import move
-
-from clusters import CONTROLLER, Cluster, placement_of
-from config_requests import BROKER, DELETE, SET, TOPIC, incremental_alter
-from group_client import Speaker
-from kafka_wire import Connection, fetch_when_led, produce_when_led
-from txn_client import Producer, find_coordinator
-from waiting import PATIENCE, until
+from tests.broker.blackbox.log_directories_test import move
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, DELETE, SET, TOPIC, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led
+from tests.harness.wire.txn_client import Producer, find_coordinator
 
 API_VERSIONS, INIT_PRODUCER, UPDATE_FEATURES, DESCRIBE_TRANSACTIONS = 18, 22, 57, 65
 NONE, RECORD_LIST_TOO_LARGE, INVALID_REPLICATION_FACTOR, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_UPDATE_VERSION = 0, 18, 38, 53, 95

@@ -5,11 +5,11 @@ import json
 import time
 import unittest
 
-from sasl_harness import ACCOUNTS, SaslTest
-from certificates import Authority
-from identity_providers import OAuthProvider, SigningKey, base64url, openssl
-from sasl_client import SECURITY, Refused, SaslConnection, client_settings
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import ACCOUNTS, SaslTest
+from tests.harness.security.certificates import Authority
+from tests.harness.security.identity_providers import OAuthProvider, SigningKey, base64url, openssl
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SECURITY, Refused, SaslConnection, client_settings
 
 MECHANISMS = {"PLAIN": ACCOUNTS, "OAUTHBEARER": {}}
 KEYS_URL, TOKEN_URL = "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.token.endpoint.url"

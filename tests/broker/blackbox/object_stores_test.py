@@ -1,4 +1,4 @@
-"""A broker's requests to a bucket that injects errors: checksums, credentials, retries, proxies and TLS. tests/interop/tiered has the real servers."""
+"""A broker's requests to a bucket that injects errors: checksums, credentials, retries, proxies and TLS. tests/broker/interop/tiered has the real servers."""
 
 import base64
 import hashlib
@@ -8,15 +8,15 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest, run
-
-from certificates import Authority
-from cloud_mocks import NOWHERE, Socks, isolated
-from connector_mocks import Bucket, Mock, s3_error
-from kafka_wire import delete_records, produce_when_led
-from node import Node
-from tiering import LATEST, TIERED_TOPIC, Partition, intervals
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.connect.connector_mocks import Bucket, Mock, s3_error
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
+from tests.harness.storage.cloud_mocks import NOWHERE, Socks, isolated
+from tests.harness.storage.tiering import LATEST, TIERED_TOPIC, Partition, intervals
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import delete_records, produce_when_led
 
 KEYS = {"aws.access.key.id": "id", "aws.secret.access.key": "hunter2"}
 PARTS = {"s3.multipart.upload.part.size": 5 << 20}

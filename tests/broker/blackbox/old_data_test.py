@@ -6,11 +6,10 @@ import shutil
 import subprocess
 import unittest
 
-from harness import NodeTest
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import FIXTURES
+from tests.harness.waiting import PATIENCE
 
-from waiting import PATIENCE
-
-FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "fixtures")
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 STORED = sorted(f"{codec} {number:03}" for codec in CODECS for number in range(1, 101))
 

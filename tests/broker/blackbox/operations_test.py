@@ -2,14 +2,13 @@
 
 import re
 import unittest
-from pathlib import Path
 
-from doc_runner import DocTest
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.paths import DOCS
+from tests.harness.servers import free_ports
+from tests.harness.waiting import PATIENCE, until
 
-from servers import free_ports
-from waiting import PATIENCE, until
-
-PAGE = Path(__file__).parents[2] / "docs" / "operations.md"
+PAGE = DOCS / "operations.md"
 
 
 class Operations(DocTest):

@@ -5,12 +5,12 @@ import shutil
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest, run
-
-from clusters import Cluster, placement_of
-from group_client import Speaker
-from servers import free_ports
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.servers import free_ports
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
 
 LIST_OFFSETS, OFFSET_COMMIT, LIST_GROUPS, INIT_PRODUCER_ID = 2, 8, 16, 22
 
@@ -95,7 +95,7 @@ class OperatorCases(NodeTest):
         service().wait_ready()
 
     def test_the_unit_has_no_private_tmp(self):
-        self.assertNotRegex(Path(__file__).parents[2].joinpath("packaging/highwater.service").read_text(), "(?m)^PrivateTmp")
+        self.assertNotRegex(ROOT.joinpath("packaging/highwater.service").read_text(), "(?m)^PrivateTmp")
 
     def test_an_empty_checkpoint_causes_no_warning(self):
         self.dev().stop()

@@ -6,12 +6,12 @@ import re
 import shutil
 import unittest
 
-from harness import BINARY, NodeTest, run
-from kafka_wire import Connection
-from clusters import CONTROLLER, Cluster
-from node import BOTH
-
-from servers import Process
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.servers import Process
+from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3)
 

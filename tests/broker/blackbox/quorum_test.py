@@ -7,12 +7,12 @@ import threading
 import time
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-from clusters import Cluster
-from kafka_wire import Connection
-from node import BOTH
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3)
 

@@ -3,13 +3,13 @@
 import time
 import unittest
 
-from harness import BINARY, NodeTest
-
-from access_control import errors, fetch_request, fetched, fields, produce_request, set_quota, succeed, topics_request
-from clusters import CONTROLLER, Cluster
-from group_client import Speaker, apis
-from kafka_wire import record_batch
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors, fetch_request, fetched, fields, produce_request, set_quota, succeed, topics_request
+from tests.harness.wire.group_client import Speaker, apis
+from tests.harness.wire.kafka_wire import record_batch
 
 # A rate is measured over 1,000 seconds.
 WINDOWS = {"quota.window.num": "1001", "highwater.cores": "2"}

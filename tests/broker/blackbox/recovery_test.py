@@ -4,10 +4,9 @@ import os
 import signal
 import unittest
 
-from harness import NodeTest
-
-from kafka_wire import fetch_when_led, produce_when_led
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import fetch_when_led, produce_when_led
 
 DAY_MS = 86_400_000
 

@@ -10,18 +10,17 @@ import struct
 import tempfile
 import unittest
 
-from harness import BINARY, run
-
-import damage
-import group_client
-import txn_client
-from clusters import Cluster, placement_of
-from damage import batches, flip, last_byte, log_bytes, verify, wait_in_sync
-from faulty_disk import FaultyDisk
-from kafka_wire import Connection, crc32c, record_batch
-from monitoring import Scrape
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.faults.damage import batches, flip, last_byte, log_bytes, verify, wait_in_sync
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.monitoring import Scrape
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch
 
 CORRUPT_MESSAGE = 2
 ELECT_LEADERS = 43

@@ -4,9 +4,9 @@ import resource
 import time
 import unittest
 
-from harness import NodeTest, run
-from cpu_time import WALL_CLOCK, cpu_seconds
-from kafka_wire import leader_of, produce_when_led
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.cpu_time import WALL_CLOCK, cpu_seconds
+from tests.harness.wire.kafka_wire import leader_of, produce_when_led
 
 FIRST_RECORD_MS = 150
 COMMAND_MS = 50

@@ -7,11 +7,10 @@ import subprocess
 import time
 import unittest
 
-from harness import NodeTest
-
-from config_requests import BROKER, DELETE, SET, TOPIC, incremental_alter
-from kafka_wire import Connection, fetch_when_led, record_batch, settle, string
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, DELETE, SET, TOPIC, incremental_alter
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, record_batch, settle, string
 
 OK, OUT_OF_RANGE = 0, 1
 EARLIEST, LATEST = -2, -1

@@ -7,12 +7,12 @@ import time
 import unittest
 from pathlib import Path
 
-from sasl_harness import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
-from certificates import Authority
-from harness import BINARY
-from sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest, listener_settings
+from tests.harness.paths import built_program
+from tests.harness.security.certificates import Authority
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import APIS, SCRAM, Refused, client_settings, jaas, password_settings
 
 PLAIN_JAAS = "listener.name.secure.plain.sasl.jaas.config"
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE = 33, 34
@@ -45,7 +45,7 @@ class Passwords(SaslTest):
     def test_the_client_library_logs_in(self):
         self.start()
         self.set_environment({"BOOTSTRAP_SERVERS": f"127.0.0.1:{self.port}"})
-        done = subprocess.run([os.path.join(os.path.dirname(BINARY), "login_api")], capture_output=True, text=True, timeout=PATIENCE)
+        done = subprocess.run([built_program("login_api")], capture_output=True, text=True, timeout=PATIENCE)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_old_clients_send_bare_frames(self):

@@ -4,12 +4,12 @@ import re
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import run
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.paths import DOCS
+from tests.harness.servers import free_ports
 
-from servers import free_ports
-
-PAGE = Path(__file__).parents[2] / "docs" / "security.md"
+PAGE = DOCS / "security.md"
 
 
 class SecureSetup(DocTest):

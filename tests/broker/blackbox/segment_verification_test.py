@@ -10,15 +10,15 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from harness import BINARY, NodeTest
-from node import Node
-
-from certificates import Authority, connect_tls
-from damage import batches, content, flip, last_byte, segments
-from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
-from power_cut import Disk, is_available
-from servers import free_port, wait_for_port
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.faults.damage import batches, content, flip, last_byte, segments
+from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority, connect_tls
+from tests.harness.servers import free_port, wait_for_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
 
 TOPIC, PARTITION, BATCHES, VALUE_BYTES = "old", "old-0", 64, 60_000
 OK, CORRUPT_MESSAGE, STORAGE_ERROR = 0, 2, 56

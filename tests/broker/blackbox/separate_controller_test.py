@@ -2,11 +2,11 @@
 
 import unittest
 
-from harness import BINARY, NodeTest
-from kafka_wire import UNKNOWN_TOPIC, Connection, leader_of
-from waiting import PATIENCE, until
-
-from clusters import Cluster
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, Connection, leader_of
 
 
 class Apart(NodeTest):

@@ -3,18 +3,17 @@
 import re
 import time
 import unittest
-from pathlib import Path
 
-from doc_runner import DocTest
-from harness import NodeTest
-from kafka_wire import leader_of, record_batch
-
-import txn_client
-from access_control import Kind, Op, Right, create_acls, succeed
-from group_client import FIND_COORDINATOR, Speaker
-from monitoring import Scrape
-from share_session import ACCEPT, GAP, REJECT, RELEASE, RENEW, ShareSession, acquired_in, partitions_in
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.monitoring import Scrape
+from tests.harness.paths import DOCS
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.access_control import Kind, Op, Right, create_acls, succeed
+from tests.harness.wire.group_client import FIND_COORDINATOR, Speaker
+from tests.harness.wire.kafka_wire import leader_of, record_batch
+from tests.harness.wire.share_session import ACCEPT, GAP, REJECT, RELEASE, RENEW, ShareSession, acquired_in, partitions_in
 
 METADATA, DELETE_RECORDS, ALTER_CONFIGS, ALTER_QUOTAS, INITIALIZE, SUMMARY = 3, 21, 44, 49, 83, 87
 UNKNOWN_PARTITION, NOT_LEADER, TOPIC_DENIED, INVALID_REQUEST, UNKNOWN_TOPIC_ID = 3, 6, 29, 42, 100
@@ -235,7 +234,7 @@ class ShareFetch(NodeTest):
 
 class Page(DocTest):
     def test_the_commands_of_the_manual_work_on_a_development_node(self):
-        script = re.search(r"```sh\n(.*?)```", (Path(__file__).parents[2] / "docs/share-groups.md").read_text(), re.S)[1]
+        script = re.search(r"```sh\n(.*?)```", (DOCS / "share-groups.md").read_text(), re.S)[1]
         output = self.shell(script.replace(":9092", f":{self.dev().port}"))
         self.assertIn("resize\nencode\n", output)
         self.assertRegex(output, r"workers +jobs +0 ")

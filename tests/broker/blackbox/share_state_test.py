@@ -2,11 +2,10 @@
 
 import unittest
 
-from harness import NodeTest
-from kafka_wire import leader_of
-
-from group_client import FIND_COORDINATOR, Speaker
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import FIND_COORDINATOR, Speaker
+from tests.harness.wire.kafka_wire import leader_of
 
 LIST_OFFSETS, METADATA, INITIALIZE, READ, WRITE, DELETE, SUMMARY = 2, 3, 83, 84, 85, 86, 87
 INVALID_REQUEST, FENCED_LEADER_EPOCH = 42, 74

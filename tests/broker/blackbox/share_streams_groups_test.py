@@ -4,15 +4,23 @@ import json
 import unittest
 from contextlib import closing
 
-from harness import BINARY, NodeTest, run
-
-from access_control import SETTINGS, Kind, Op, Right, create_acls, errors, fields, lock_down, succeed, topics_request
-from group_client import Speaker, find_coordinator
-from group_members import (ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS, STREAMS_DESCRIBE, ShareMember, StreamsMember, counting_topology,
-                           share_starts, start_offsets)
-from monitoring import MonitoredCluster
-from share_session import ShareSession
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.monitoring import MonitoredCluster
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import SETTINGS, Kind, Op, Right, create_acls, errors, fields, lock_down, succeed, topics_request
+from tests.harness.wire.group_client import Speaker, find_coordinator
+from tests.harness.wire.group_members import (
+    ALTER_SHARE_OFFSETS,
+    DELETE_SHARE_OFFSETS,
+    STREAMS_DESCRIBE,
+    ShareMember,
+    StreamsMember,
+    counting_topology,
+    share_starts,
+    start_offsets,
+)
+from tests.harness.wire.share_session import ShareSession
 
 DELETE_RECORDS, CREATE_PARTITIONS, DELETE_GROUPS, ALTER_CONFIGS = 21, 37, 42, 44
 UNSUPPORTED_VERSION, NON_EMPTY_GROUP, INVALID_TOPOLOGY = 35, 68, 130

@@ -5,8 +5,9 @@ import os
 import signal
 import unittest
 
-from harness import STARTED, NodeTest, run
-from kafka_wire import fetch_when_led, leader_of, produce_when_led
+from tests.harness.cases.node_case import STARTED, NodeTest, run
+from tests.harness.paths import DOCS
+from tests.harness.wire.kafka_wire import fetch_when_led, leader_of, produce_when_led
 
 
 class StartStop(NodeTest):
@@ -122,7 +123,7 @@ class StartStop(NodeTest):
         self.assertEqual(node.stop(), 0, node.output)
 
     def test_the_page_of_configuration_keys_is_what_the_program_knows(self):
-        page = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "configuration.md")
+        page = DOCS / "configuration.md"
         with open(page, encoding="utf-8") as file:
             self.assertEqual(file.read(), run("keys").stdout, "make it anew: highwater keys > docs/configuration.md")
 

@@ -6,13 +6,13 @@ import signal
 import unittest
 from pathlib import Path
 
-from harness import BINARY, run
-from tiered_harness import DISABLED, TOPIC, OneNodeTest
-
-from kafka_wire import Connection, delete_records
-from node import Node
-from tiering import EARLIEST, LATEST, LOCAL_START, Partition, directory_store, objects_in
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.cases.tiered_case import DISABLED, TOPIC, OneNodeTest
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.storage.tiering import EARLIEST, LATEST, LOCAL_START, Partition, directory_store, objects_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records
 
 
 class Claims(OneNodeTest):

@@ -2,13 +2,12 @@
 
 import unittest
 
-from harness import BINARY
-from tiered_harness import DISABLED, TOPIC, OneNodeTest, flip
-
-from kafka_wire import Connection, delete_records
-from services import Platform
-from tiering import EARLIEST
-from waiting import PATIENCE, until
+from tests.harness.cases.tiered_case import DISABLED, TOPIC, OneNodeTest, flip
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.storage.tiering import EARLIEST
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records
 
 MAX_TIMESTAMP, FIRST_TIMESTAMP = -3, 1_700_000_000_000
 

@@ -5,14 +5,25 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from harness import NodeTest
-
-from access_control import succeed
-from group_client import Speaker
-from kafka_wire import record_batch
-from tiering import (ALTER_CONFIGS, EARLIEST, LAST_UPLOADED, LATEST, LOCAL_START, TIERED_TOPIC, FetchError, Partition, directory_store,
-                     intervals, objects_in, plug_in)
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.storage.tiering import (
+    ALTER_CONFIGS,
+    EARLIEST,
+    LAST_UPLOADED,
+    LATEST,
+    LOCAL_START,
+    TIERED_TOPIC,
+    FetchError,
+    Partition,
+    directory_store,
+    intervals,
+    objects_in,
+    plug_in,
+)
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import record_batch
 
 TOPIC, METADATA = "history", "__remote_log_metadata"
 PARTITIONS_KEY = "rlmm.config.remote.log.metadata.topic.num.partitions"

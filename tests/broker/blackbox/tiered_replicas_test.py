@@ -8,15 +8,15 @@ from base64 import urlsafe_b64decode
 from contextlib import closing, suppress
 from pathlib import Path
 
-from harness import BINARY, run
-from tiered_harness import DISABLED, KEEPS_LOCAL, METADATA, SETTINGS, TOPIC, GuardTest, flip
-
-from clusters import Cluster, placement_of
-from kafka_wire import Connection, delete_records
-from node import BOTH
-from relay import hang_up
-from tiering import EARLIEST, LATEST, LOCAL_START, TIERED_TOPIC, Partition, directory_store, objects_in, plug_in
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.cases.tiered_case import DISABLED, KEEPS_LOCAL, METADATA, SETTINGS, TOPIC, GuardTest, flip
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults.relay import hang_up
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.storage.tiering import EARLIEST, LATEST, LOCAL_START, TIERED_TOPIC, Partition, directory_store, objects_in, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records
 
 FENCE, CLAIM = b"highwater.fence", b"highwater.claims"
 

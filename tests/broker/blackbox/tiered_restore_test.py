@@ -12,25 +12,36 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from doc_runner import DocTest
-from harness import BINARY, run
-
-from access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls
-from group_client import ClassicMember, Speaker, commit, find_coordinator, gather
-from kafka_wire import delete_records, record_batch
-from node import SINGLE_NODE, random_id
-from servers import free_port
-from services import Platform
-from tiered_restore import SKIPPED, committed_offset, rows_of, saved_objects, shown, tiered
-from tiering import EARLIEST, LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, directory_store, encryption, intervals, objects_in, plug_in
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.node import SINGLE_NODE, random_id
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.storage.tiered_restore import SKIPPED, committed_offset, rows_of, saved_objects, shown, tiered
+from tests.harness.storage.tiering import (
+    EARLIEST,
+    LAST_UPLOADED,
+    LATEST,
+    TIERED_TOPIC,
+    Partition,
+    directory_store,
+    encryption,
+    intervals,
+    objects_in,
+    plug_in,
+)
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls
+from tests.harness.wire.group_client import ClassicMember, Speaker, commit, find_coordinator, gather
+from tests.harness.wire.kafka_wire import delete_records, record_batch
+from tests.harness.wire.txn_client import Producer
 
 TOPIC, METADATA = "history", "__remote_log_metadata"
 SMALL_SEGMENTS = TIERED_TOPIC | {"internal.segment.bytes": 4000}
 INTERVAL = "highwater.remote.upload.interval.ms=200"
 PARTIAL = "--accept-partial-transactions"
-PAGE = (Path(__file__).parents[2] / "docs" / "tiered-recovery.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "tiered-recovery.md").read_text(encoding="utf-8")
 VERIFY, REBUILD, RESTORE, TAKE_OVER = re.findall(r"(?s)```sh\n(.*?)```", PAGE)
 
 

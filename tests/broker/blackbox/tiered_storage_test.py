@@ -8,14 +8,26 @@ import unittest
 from contextlib import closing, suppress
 from pathlib import Path
 
-from harness import NodeTest, run
-
-from group_client import Speaker
-from kafka_wire import delete_records, record_batch
-from tiering import (EARLIEST, FIRST_PENDING, LAST_UPLOADED, LATEST, LOCAL_START, SUFFIXES, TIERED_TOPIC, FetchError, Partition,
-                     directory_store, intervals, objects_in, plug_in)
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.storage.tiering import (
+    EARLIEST,
+    FIRST_PENDING,
+    LAST_UPLOADED,
+    LATEST,
+    LOCAL_START,
+    SUFFIXES,
+    TIERED_TOPIC,
+    FetchError,
+    Partition,
+    directory_store,
+    intervals,
+    objects_in,
+    plug_in,
+)
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import delete_records, record_batch
+from tests.harness.wire.txn_client import Producer
 
 TOPIC, OUT_OF_RANGE, FIRST_TIMESTAMP = "history", 1, 1_700_000_000_000
 SMALL_SEGMENTS = TIERED_TOPIC | {"internal.segment.bytes": 4000}

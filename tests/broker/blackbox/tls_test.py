@@ -11,15 +11,14 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY, FIXTURES
+from tests.harness.security.certificates import Authority, connect_tls, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, SET, incremental_alter
+from tests.harness.wire.kafka_wire import leader_of, produce_when_led
 
-from certificates import Authority, connect_tls, write_properties
-from config_requests import BROKER, SET, incremental_alter
-from kafka_wire import leader_of, produce_when_led
-from clusters import Cluster
-from waiting import PATIENCE, until
-
-FIXTURES = Path(__file__).parent.parent / "fixtures" / "tls"
 INVALID_REQUEST = 42
 
 
@@ -156,7 +155,7 @@ class BadInput(TlsTest):
         self.node.wait_for("the peer does not use TLS")
 
     def test_unusable_settings_stop_the_start(self):
-        jks = {"ssl_keystore_type": "JKS", "ssl_keystore_location": FIXTURES / "keystore.jks"}
+        jks = {"ssl_keystore_type": "JKS", "ssl_keystore_location": FIXTURES / "tls/keystore.jks"}
         for changes, cause in (({**jks, "listener_name_ssl_ssl_keystore_password": "hunter2"}, "listener.name.ssl.ssl.keystore.password is incorrect"),
                                ({"ssl_keystore_location": None}, "set ssl.keystore.location"),
                                ({"ssl_principal_mapping_rules": "DEFAULT,RULE:(/x/"}, "ssl.principal.mapping.rules: rule 2"),

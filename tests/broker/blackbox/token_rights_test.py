@@ -4,11 +4,10 @@ import base64
 import itertools
 import unittest
 
-from sasl_harness import ACCOUNTS, SaslTest
-
-from access_control import ALLOW, DENY, LITERAL, STANDARD_AUTHORIZER, Kind, Op, errors, fields
-from sasl_client import SCRAM, SaslConnection
-from waiting import PATIENCE, until
+from tests.harness.cases.sasl_case import ACCOUNTS, SaslTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import ALLOW, DENY, LITERAL, STANDARD_AUTHORIZER, Kind, Op, errors, fields
+from tests.harness.wire.sasl_client import SCRAM, SaslConnection
 
 OWNER_MISMATCH, NOT_ALLOWED, AUTHORIZATION_FAILED = 63, 64, 65
 TOKEN, USER = 6, 7

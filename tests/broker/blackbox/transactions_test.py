@@ -3,13 +3,12 @@
 import unittest
 from typing import Any
 
-from harness import NodeTest
-from kafka_wire import leader_of
-
-import group_client
-from group_client import Speaker
-from txn_client import NONE, Producer, find_coordinator, read
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import leader_of
+from tests.harness.wire.txn_client import NONE, Producer, find_coordinator, read
 
 API_VERSIONS, OFFSET_FETCH, DESCRIBE, LIST, MARKERS, UPDATE_FEATURES = 18, 9, 65, 66, 27, 57
 PRODUCER_FENCED, INVALID_TXN_STATE, INVALID_EPOCH, INVALID_MAPPING, UNSTABLE_OFFSET, INVALID_TIMEOUT, NO_SUCH_ID = 90, 48, 47, 49, 88, 50, 105

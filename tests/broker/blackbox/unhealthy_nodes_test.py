@@ -1,13 +1,14 @@
 """A broker that cannot write gives way and returns, and a leader that is cut off loses no acks=1 record. The times are
-measured by tests/interop/sick_nodes.py."""
+measured by tests/broker/interop/unhealthy_nodes.py."""
 
 import unittest
 
-from harness import BINARY, NodeTest
-from kafka_wire import Connection
-from leader_changes import create_led_by, in_sync, wait_for_new_leader
-from sick_cluster import Writer, sick_cluster
-from waiting import PATIENCE, until
+from tests.broker.support.faulty_cluster import Writer, sick_cluster
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.leader_changes import create_led_by, in_sync, wait_for_new_leader
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 # None of Kafka's timeouts expires during a test.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",

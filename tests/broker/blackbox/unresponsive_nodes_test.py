@@ -5,15 +5,16 @@ import struct
 import unittest
 from contextlib import closing
 
-from harness import BINARY, NodeTest
-from cut_network import CuttableQuorum
-from group_client import Speaker
-from kafka_wire import Connection, string, uvarint
-from leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
-from monitoring import Scrape
-from servers import free_port
-from txn_client import END_TXN, Producer, find_coordinator
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.faults.cut_network import CuttableQuorum
+from tests.harness.leader_changes import create_led_by, in_sync, leader_on, takes_write, wait_for_new_leader, wait_in_sync
+from tests.harness.monitoring import Scrape
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, string, uvarint
+from tests.harness.wire.txn_client import END_TXN, Producer, find_coordinator
 
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",

@@ -3,9 +3,8 @@
 import struct
 import unittest
 
-from harness import NodeTest
-
-from kafka_wire import leader_of, produce_when_led, record_batch, string
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.wire.kafka_wire import leader_of, produce_when_led, record_batch, string
 
 NOT_LEADER_OR_FOLLOWER = 6
 

@@ -2,10 +2,9 @@
 
 import hashlib
 
-import batches
-import settings
-from environment import Symbol
-from request import Request
+from tests.broker.differential import batches, settings
+from tests.broker.differential.environment import Symbol
+from tests.broker.differential.request import Request
 
 TIMEOUT_MS = 30000
 ONE = bytes(15) + b"\1"  # an id that is reserved

@@ -3,13 +3,10 @@
 Compressed payloads are containers that hold their bytes as they are (stored blocks, literals): every decoder must take
 them, and no compressor is needed here."""
 
-import os
 import struct
-import sys
 import zlib
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from kafka_wire import crc32c  # noqa: E402
+from tests.harness.wire.kafka_wire import crc32c
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 BASE_TIME = 1_600_000_000_000  # far from now, so that times in answers say who wrote them

@@ -1,8 +1,8 @@
 """Requests about records: Produce, Fetch, ListOffsets, Metadata, ApiVersions, InitProducerId and what belongs to them."""
 
-import batches
-from environment import Symbol
-from state import Session
+from tests.broker.differential import batches
+from tests.broker.differential.environment import Symbol
+from tests.broker.differential.state import Session
 
 
 def topic_field(request, name, old, new, symbol):

@@ -1,30 +1,23 @@
-#!/usr/bin/env python3
 """Random sequences of raw requests to Apache Kafka and to Highwater; their answers are compared field by field.
 
 differential.py --binary PATH --jars DIR --folder DIR [--sequences N] [--requests N] [--seed N] [--restart-every N]
 Sequence number i has the seed SEED + i, so that `--seed SEED+i --sequences 1` plays it again; of four seeds one is about
 several clients in consumer groups, one about transactions, and one about share and streams groups. `--binary apache` holds two nodes of
-Apache Kafka against each other. Exit status 1 when there is a difference that wanted.py does not name."""
+Apache Kafka against each other. Exit status 1 when there is a difference that expected_differences.py does not name."""
 
 import argparse
-import os
 import shutil
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import generator  # noqa: E402
-import group_requests  # noqa: E402
-import member_player  # noqa: E402
-import txn_requests  # noqa: E402
-from group_player import GroupPlayer  # noqa: E402
-from messages import load_apis  # noqa: E402
-from nodes import Pair  # noqa: E402
-from player import Outcome, Player  # noqa: E402
-from txn_player import TxnPlayer  # noqa: E402
-from wanted import WANTED  # noqa: E402
+from tests.broker.differential import generator, group_requests, member_player, txn_requests
+from tests.broker.differential.expected_differences import WANTED
+from tests.broker.differential.group_player import GroupPlayer
+from tests.broker.differential.nodes import Pair
+from tests.broker.differential.player import Outcome, Player
+from tests.broker.differential.txn_player import TxnPlayer
+from tests.harness.wire.messages import load_apis
 
 SHOWN = 4000
 KINDS = 4

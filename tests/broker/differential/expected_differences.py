@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass
 from typing import Callable, Optional
 
-from nodes import CLOSED, SILENT, WAITING
+from tests.broker.differential.nodes import CLOSED, SILENT, WAITING
 
 
 @dataclass

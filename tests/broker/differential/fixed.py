@@ -1,25 +1,18 @@
-#!/usr/bin/env python3
 """The fixed shapes of shapes.py, sent to Apache Kafka and to Highwater: codes and sentences must be equal.
 
 fixed.py --binary PATH --jars DIR. Exit status 1 when there is a difference."""
 
 import argparse
 import json
-import os
 import shutil
 import socket
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import group_shapes  # noqa: E402
-import repacked  # noqa: E402
-import shapes  # noqa: E402
-import txn_shapes  # noqa: E402
-from messages import load_apis  # noqa: E402
-from nodes import Pair, read_frame  # noqa: E402
+from tests.broker.differential import group_shapes, repacked, shapes, txn_shapes
+from tests.broker.differential.nodes import Pair, read_frame
+from tests.harness.wire.messages import load_apis
 
 # Ours has settings that Kafka lacks among the configs; their own tests look at those.
 DROPPED = {"TopicId", "ThrottleTimeMs", "Configs", "Port"}

@@ -1,11 +1,10 @@
 """Draws the requests of a sequence: which API, which version, what it says. Mostly right, often nearly so. Everything is
 drawn from one seeded stream; the state of the sequence steers it."""
 
-import administration
-import data
-from mangle import mangle_frame, mangle_value
-from request import Request
-from state import State
+from tests.broker.differential import administration, data
+from tests.broker.differential.mangle import mangle_frame, mangle_value
+from tests.broker.differential.request import Request
+from tests.broker.differential.state import State
 
 # How often an API is drawn, by key; 1 for those that are not named.
 WEIGHTS = {0: 14, 1: 12, 2: 8, 3: 7, 18: 2, 19: 6, 20: 4, 21: 3, 22: 4, 23: 3, 32: 4, 37: 3, 44: 5, 33: 2, 75: 3, 61: 2, 50: 2, 51: 2,

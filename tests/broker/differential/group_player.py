@@ -7,12 +7,12 @@ import struct
 import time
 from random import Random
 
-from environment import Symbol
-from group_requests import BEAT, CLIENTS, DESCRIBE, FIND, JOIN, LEAVE, LEFT, LIST, SYNC, GroupGenerator
-from messages import Malformed
-from nodes import CLOSED, SILENT, WAITING
-from normal import Normal, differences
-from wanted import joins_oddly
+from tests.broker.differential.environment import Symbol
+from tests.broker.differential.expected_differences import joins_oddly
+from tests.broker.differential.group_requests import BEAT, CLIENTS, DESCRIBE, FIND, JOIN, LEAVE, LEFT, LIST, SYNC, GroupGenerator
+from tests.broker.differential.nodes import CLOSED, SILENT, WAITING
+from tests.broker.differential.normal import Normal, differences
+from tests.harness.wire.messages import Malformed
 
 GIVEN = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-|^[\w-]{22}$")  # ids that servers made
 BLOCKING = {JOIN, SYNC}

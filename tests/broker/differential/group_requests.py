@@ -4,9 +4,9 @@ generation, a group of the other kind."""
 
 from dataclasses import dataclass, field
 
-from environment import Symbol
-from mangle import mangle_frame, mangle_value
-from request import Request
+from tests.broker.differential.environment import Symbol
+from tests.broker.differential.mangle import mangle_frame, mangle_value
+from tests.broker.differential.request import Request
 
 COMMIT, FETCH, FIND, JOIN, HEARTBEAT, LEAVE, SYNC, DESCRIBE, LIST, DELETE, OFFSET_DELETE = 8, 9, 10, 11, 12, 13, 14, 15, 16, 42, 47
 BEAT, DESCRIBE_CONSUMERS = 68, 69

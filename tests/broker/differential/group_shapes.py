@@ -1,9 +1,23 @@
 """Requests about groups in every version and every shape that Kafka's coordinator tells apart and answers at once, as in
 shapes.py. Members of KIP-848 name themselves; what names classic members by chance is left to the random sequences."""
 
-from group_requests import (BEAT, COMMIT, DELETE, DESCRIBE, DESCRIBE_CONSUMERS, FETCH, FIND, HEARTBEAT, JOIN, LEAVE, LIST,
-                            OFFSET_DELETE, SYNC, subscription)
-from shapes import BROKER, NO_ID, STRANGE_ID, create_topics, new_topic
+from tests.broker.differential.group_requests import (
+    BEAT,
+    COMMIT,
+    DELETE,
+    DESCRIBE,
+    DESCRIBE_CONSUMERS,
+    FETCH,
+    FIND,
+    HEARTBEAT,
+    JOIN,
+    LEAVE,
+    LIST,
+    OFFSET_DELETE,
+    SYNC,
+    subscription,
+)
+from tests.broker.differential.shapes import BROKER, NO_ID, STRANGE_ID, create_topics, new_topic
 
 MIB = 1 << 20
 NAMES = ["plain", "absent", "", "x" * 249, "x" * 3000, "a b", "ünï/cödé"]

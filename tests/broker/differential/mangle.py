@@ -2,7 +2,7 @@
 
 import struct
 
-from messages import TAGS, Raw, has
+from tests.harness.wire.messages import TAGS, Raw, has
 
 EDGES = {"i8": (-128, 127), "i16": (-32768, 32767), "i32": (-(1 << 31), (1 << 31) - 1), "i64": (-(1 << 63), (1 << 63) - 1),
          "u16": (0, 65535), "u32": (0, (1 << 32) - 1)}

@@ -7,11 +7,24 @@ import copy
 from functools import partial
 from random import Random
 
-from fixed import plain
-from group_members import (ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS, DESCRIBE_SHARE_OFFSETS, SHARE_DESCRIBE, SHARE_HEARTBEAT, STREAMS_DESCRIBE,
-                           STREAMS_HEARTBEAT, TASK_LISTS, ShareMember, StreamsMember, counting_topology, share_starts, start_offsets)
-from normal import differences
-from request import Request
+from tests.broker.differential.fixed import plain
+from tests.broker.differential.normal import differences
+from tests.broker.differential.request import Request
+from tests.harness.wire.group_members import (
+    ALTER_SHARE_OFFSETS,
+    DELETE_SHARE_OFFSETS,
+    DESCRIBE_SHARE_OFFSETS,
+    SHARE_DESCRIBE,
+    SHARE_HEARTBEAT,
+    STREAMS_DESCRIBE,
+    STREAMS_HEARTBEAT,
+    TASK_LISTS,
+    ShareMember,
+    StreamsMember,
+    counting_topology,
+    share_starts,
+    start_offsets,
+)
 
 KEYS = {SHARE_HEARTBEAT, SHARE_DESCRIBE, STREAMS_HEARTBEAT, STREAMS_DESCRIBE, DESCRIBE_SHARE_OFFSETS, ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS}
 TOPICS = {"members-t": 3, "members-u": 1, "members-repartition": 3, "members-changelog": 3}

@@ -3,15 +3,11 @@
 import os
 import socket
 import struct
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from node import Node as ServerNode  # noqa: E402
-from servers import Apache  # noqa: E402
-
-from environment import Environment  # noqa: E402
+from tests.broker.differential.environment import Environment
+from tests.harness.node import Node as ServerNode
+from tests.harness.servers import Apache
 
 CLUSTER_ID = "ZGlmZmVyZW50aWFsLXRlcw"
 ANSWER_SECONDS = 15
@@ -130,7 +126,7 @@ class Pair:
         self.apache = self.start_one("apache", os.path.join(folder, "apache"))
 
     def start_one(self, name, folder):
-        # One core at first, then several: what belongs to a core must not be seen from outside but where wanted.py says so.
+        # One core at first, then several: what belongs to a core must not be seen from outside but where expected_differences.py says so.
         apache = name == "apache" or self.binary == "apache"
         cores = {} if apache else {"highwater.cores": "1" if self.starts % 2 else "2"}
         java = Apache(self.jars, folder, ["-Xmx768m", "-XX:TieredStopAtLevel=1"])

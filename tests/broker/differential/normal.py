@@ -7,8 +7,7 @@ import re
 import struct
 import time
 
-import batches
-import unpack
+from tests.broker.differential import batches, unpack
 
 # Ends the ids of members that a join got which is not answered yet.
 MEMBER = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")

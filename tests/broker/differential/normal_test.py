@@ -1,19 +1,13 @@
-#!/usr/bin/env python3
 """What the comparison must see and what it must not: packed records, throttling."""
 
-import os
-import sys
 import unittest
 import zlib
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import batches  # noqa: E402
-import unpack  # noqa: E402
-from nodes import Node  # noqa: E402
-from normal import Normal, differences  # noqa: E402
-from request import Request  # noqa: E402
-from wanted import finds_behind_the_start  # noqa: E402
+from tests.broker.differential import batches, unpack
+from tests.broker.differential.expected_differences import finds_behind_the_start
+from tests.broker.differential.nodes import Node
+from tests.broker.differential.normal import Normal, differences
+from tests.broker.differential.request import Request
 
 CODECS = ("gzip", "snappy", "lz4", "zstd")
 

@@ -5,13 +5,13 @@ import time
 from dataclasses import dataclass, field
 from random import Random
 
-from generator import Generator
-from messages import API_VERSIONS, Malformed, has
-from nodes import CLOSED, SILENT
-from normal import Normal, differences
-from settings import BROKER_VALUES, CLIENT_METRICS_VALUES, GROUP_VALUES
-from state import Producer
-from waiting import PATIENCE
+from tests.broker.differential.generator import Generator
+from tests.broker.differential.nodes import CLOSED, SILENT
+from tests.broker.differential.normal import Normal, differences
+from tests.broker.differential.settings import BROKER_VALUES, CLIENT_METRICS_VALUES, GROUP_VALUES
+from tests.broker.differential.state import Producer
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.messages import API_VERSIONS, Malformed, has
 
 MUTATING = {19, 20, 33, 37, 43, 44, 45, 49, 51, 57}
 METADATA = 3

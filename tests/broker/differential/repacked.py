@@ -1,10 +1,10 @@
 """Batches that the codec of a topic makes anew: every codec into every other one, once with the time of the broker. What
 is in them must be equal to the byte; how it is packed is a compressor's own matter."""
 
-import batches
-from normal import Normal, differences
-from player import Player
-from wanted import WANTED
+from tests.broker.differential import batches
+from tests.broker.differential.expected_differences import WANTED
+from tests.broker.differential.normal import Normal, differences
+from tests.broker.differential.player import Player
 
 CREATE_TOPICS, PRODUCE, FETCH = (19, 7), (0, 9), (1, 12)
 TOPIC_CODECS = ["uncompressed", *batches.CODECS[1:]]

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from environment import Symbol
+from tests.broker.differential.environment import Symbol
 
 
 @dataclass

@@ -3,7 +3,7 @@ from the oracle's answers; it only steers the generator towards requests that do
 
 from dataclasses import dataclass, field
 
-from environment import Symbol
+from tests.broker.differential.environment import Symbol
 
 
 @dataclass

@@ -5,10 +5,10 @@ import time
 from random import Random
 from typing import Any
 
-from environment import Symbol
-from normal import Normal, differences
-from request import Request
-from txn_requests import DESCRIBE, END, FIND, INIT, LIST, PRODUCE, Life, TxnGenerator
+from tests.broker.differential.environment import Symbol
+from tests.broker.differential.normal import Normal, differences
+from tests.broker.differential.request import Request
+from tests.broker.differential.txn_requests import DESCRIBE, END, FIND, INIT, LIST, PRODUCE, Life, TxnGenerator
 
 CREATE_TOPICS, DELETE_TOPICS = 19, 20
 TOPICS = {"t": 2, "u": 1}

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-import batches
-from environment import Environment, Symbol
-from mangle import mangle_value
-from messages import Api
-from request import Request
+from tests.broker.differential import batches
+from tests.broker.differential.environment import Environment, Symbol
+from tests.broker.differential.mangle import mangle_value
+from tests.broker.differential.request import Request
+from tests.harness.wire.messages import Api
 
 PRODUCE, FETCH, LIST_OFFSETS, FETCH_OFFSETS, FIND, INIT = 0, 1, 2, 9, 10, 22
 ADD, ADD_OFFSETS, END, MARKERS, COMMIT_OFFSETS, DESCRIBE_PRODUCERS, DESCRIBE, LIST = 24, 25, 26, 27, 28, 61, 65, 66

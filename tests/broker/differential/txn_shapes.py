@@ -5,9 +5,19 @@ sequences."""
 from collections.abc import Iterator
 from typing import Any
 
-from group_requests import COMMIT, DELETE, DESCRIBE as DESCRIBE_GROUPS, FETCH, HEARTBEAT, LEAVE, LIST as LIST_GROUPS, OFFSET_DELETE, SYNC
-from shapes import BROKER
-from txn_requests import ADD, ADD_OFFSETS, COMMIT_OFFSETS, DESCRIBE, END, INIT, LIST, MARKERS
+from tests.broker.differential.group_requests import (
+    COMMIT,
+    DELETE,
+    DESCRIBE as DESCRIBE_GROUPS,
+    FETCH,
+    HEARTBEAT,
+    LEAVE,
+    LIST as LIST_GROUPS,
+    OFFSET_DELETE,
+    SYNC,
+)
+from tests.broker.differential.shapes import BROKER
+from tests.broker.differential.txn_requests import ADD, ADD_OFFSETS, COMMIT_OFFSETS, DESCRIBE, END, INIT, LIST, MARKERS
 
 FOREIGN = 123_456
 Shape = tuple[int, int, str, dict[str, Any]]

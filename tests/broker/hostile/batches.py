@@ -3,8 +3,21 @@
 import gzip
 import time
 
-from speech import (CLOSED, SILENT, Batch, Connection, i32, i8, init_producer_id, metadata, produce, produce_body, record, uvarint,
-                    varint)
+from tests.broker.hostile.raw_wire import (
+    CLOSED,
+    SILENT,
+    Batch,
+    Connection,
+    i8,
+    i32,
+    init_producer_id,
+    metadata,
+    produce,
+    produce_body,
+    record,
+    uvarint,
+    varint,
+)
 
 NONE, CORRUPT, TOO_LARGE, BAD_ACKS, BAD_TIME, OUT_OF_ORDER, BAD_EPOCH = 0, 2, 10, 21, 32, 45, 47
 TXN_DENIED, UNKNOWN_ERROR, BAD_CODEC, BAD_RECORD = 53, -1, 76, 87

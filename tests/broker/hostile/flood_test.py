@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Bad input for as long as one likes: batches that are answered with an error, bytes that close their connection, and
 thousands of requests that are begun and not finished. The node has one CPU, the generator another, the client that must
 not suffer a third where there is one.
@@ -19,12 +18,10 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from cpu_time import cpu_seconds, loop_seconds  # noqa: E402
-from node import Node  # noqa: E402
-from speech import Batch, Connection, create_topic, metadata, produce  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.hostile.raw_wire import Batch, Connection, create_topic, metadata, produce
+from tests.harness.cpu_time import cpu_seconds, loop_seconds
+from tests.harness.node import Node
+from tests.harness.waiting import PATIENCE, until
 
 MIB = 1 << 20
 RESIDENT_GROWTH = 64 * MIB

@@ -4,10 +4,25 @@ import random
 import socket
 import time
 
-from speech import (API_VERSIONS, CLOSED, FETCH, METADATA, PRODUCE, Answer, Connection, array, header, i16, i32,
-                    metadata_errors, text, u32, uvarint)
-from cpu_time import loop_seconds_until_readable
-from waiting import PATIENCE
+from tests.broker.hostile.raw_wire import (
+    API_VERSIONS,
+    CLOSED,
+    FETCH,
+    METADATA,
+    PRODUCE,
+    Answer,
+    Connection,
+    array,
+    header,
+    i16,
+    i32,
+    metadata_errors,
+    text,
+    u32,
+    uvarint,
+)
+from tests.harness.cpu_time import loop_seconds_until_readable
+from tests.harness.waiting import PATIENCE
 
 
 def after(server, data):

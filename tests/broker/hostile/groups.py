@@ -5,10 +5,10 @@ import itertools
 import os
 import struct
 
-from asked import answer_on, ask
-from messages import Raw, load_apis
-from speech import CLOSED, Connection, array, i16, i32, text
-from waiting import PATIENCE, until
+from tests.broker.hostile.excessive_requests import answer_on, ask
+from tests.broker.hostile.raw_wire import CLOSED, Connection, array, i16, i32, text
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.messages import Raw, load_apis
 
 APIS = load_apis()
 COMMIT, FETCH, FIND, JOIN, HEARTBEAT, LEAVE, SYNC, DELETE, DELETE_OFFSETS, CONSUMER = 8, 9, 10, 11, 12, 13, 14, 42, 47, 68

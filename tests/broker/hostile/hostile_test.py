@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Hostile input from outside: each case of frames.py, batches.py, asked.py and groups.py against a running server, with
+"""Hostile input from outside: each case of frames.py, batches.py, excessive_requests.py and groups.py against a running server, with
 the outcome that is right, and after each the server alive, another client served, the memory where it was.
 
 hostile_test.py BINARY [--only TEXT]     starts a node of its own
@@ -12,15 +11,11 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import asked  # noqa: E402
-import batches  # noqa: E402
-import frames  # noqa: E402
-import groups  # noqa: E402
-from node import Node  # noqa: E402
-from speech import Connection, create_topic, metadata  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.hostile import batches, excessive_requests, frames, groups
+from tests.broker.hostile.raw_wire import Connection, create_topic, metadata
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
 MIB = 1 << 20
 
@@ -73,7 +68,7 @@ def make_topics(target):
             assert error in (0, 36), f"topic {name} was not created: error {error}"
         names = [name for name, _ in batches.TOPICS]
         until(PATIENCE, "the topics appearing", lambda: all(metadata(connection, names)[name] == 0 for name in names))
-        until(PATIENCE, "the partitions being led", lambda: all(asked.is_led(target, name) for name in names))
+        until(PATIENCE, "the partitions being led", lambda: all(excessive_requests.is_led(target, name) for name in names))
 
 
 def others_are_served(target):
@@ -121,11 +116,11 @@ def observe(port, cases):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("binary", nargs="?", default=os.environ.get("HIGHWATER"))
+    parser.add_argument("binary", nargs="?", default=BINARY)
     parser.add_argument("--port", type=int)
     parser.add_argument("--only", default="")
     arguments = parser.parse_args()
-    cases = [case for case in frames.CASES + batches.CASES + asked.CASES + groups.CASES if arguments.only in case[0]]
+    cases = [case for case in frames.CASES + batches.CASES + excessive_requests.CASES + groups.CASES if arguments.only in case[0]]
     if arguments.port:
         return observe(arguments.port, cases)
 

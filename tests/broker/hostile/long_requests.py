@@ -2,8 +2,8 @@
 
 import struct
 
-from speech import array, header, i8, i16, i32, text
-from kafka_wire import uvarint
+from tests.broker.hostile.raw_wire import array, header, i8, i16, i32, text
+from tests.harness.wire.kafka_wire import uvarint
 
 CREATE_TOPICS, DELETE_TOPICS, ALTER_CONFIGS, CREATE_PARTITIONS, ELECT_LEADERS, INCREMENTAL = 19, 20, 33, 37, 43, 44
 REASSIGN, LIST_REASSIGNMENTS, ALTER_QUOTAS, ALTER_SCRAM, UPDATE_FEATURES = 45, 46, 49, 51, 57

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """No request holds a core: while requests of eight megabytes are decided, another client of the same core asks for
 ApiVersions a thousand times a second, and the longest of its waits, in the event loop's CPU time, is what counts (rule L1).
 
@@ -7,17 +6,15 @@ long_requests_test.py BINARY [--only TEXT] [--megabytes N] [--measure]   with --
 
 import argparse
 import multiprocessing
-import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import long_requests  # noqa: E402
-from cpu_time import loop_seconds_until_readable  # noqa: E402
-from node import Node  # noqa: E402
-from speech import API_VERSIONS, Connection, create_topic, header, metadata  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.broker.hostile import long_requests
+from tests.broker.hostile.raw_wire import API_VERSIONS, Connection, create_topic, header, metadata
+from tests.harness.cpu_time import loop_seconds_until_readable
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE
 
 # Deleting eight megabytes of topic names took 95 to 158 ms on a slow machine.
 WAIT_LIMIT_MS = 250
@@ -95,7 +92,7 @@ def run(target, pid, arguments):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("binary", nargs="?", default=os.environ.get("HIGHWATER"))
+    parser.add_argument("binary", nargs="?", default=BINARY)
     parser.add_argument("--only", default="")
     parser.add_argument("--megabytes", type=int, default=8)
     parser.add_argument("--measure", action="store_true")

@@ -1,15 +1,11 @@
 """Kafka's wire by hand, for inputs that no client library would send: frames, requests, batches, all with knobs."""
 
-import os
 import socket
 import struct
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from kafka_wire import Answer, crc32c, uvarint, varint  # noqa: E402, F401
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Answer, crc32c, uvarint, varint  # noqa: F401
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, API_VERSIONS, CREATE_TOPICS, INIT_PRODUCER_ID = 0, 1, 2, 3, 18, 19, 22
 CLOSED = "closed"  # what an exchange gives when the server hangs up

@@ -4,21 +4,18 @@ and changing topics. Each must restore with every record that was acknowledged b
 import argparse
 import os
 import subprocess
-import sys
 import tempfile
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
-
-from backup_load import Load, node_in  # noqa: E402
+from tests.broker.support.backup_load import Load, node_in
+from tests.harness.paths import BINARY
 
 BATCH, BACKUPS = 20, 3
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     binary = parser.parse_args().binary
     packages = subprocess.check_output(["apt-cache", "dumpavail"]).strip().split(b"\n\n")
     assert len(packages) > 10_000, "the package index is missing: run apt-get update"

@@ -1,18 +1,13 @@
-#!/usr/bin/env python3
 """Three brokers become five and then four under acks=all load, by `highwater balance`:
 `balancing.py --binary PATH [--batches N] [--jars DIR --classes DIR]`. With the jars, the controller and two brokers are Apache Kafka's."""
 
 import argparse
-import os
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
-
-from balance_lab import Lab  # noqa: E402
-from clusters import CONTROLLER  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.broker.support.balance_lab import Lab
+from tests.harness.clusters import CONTROLLER
+from tests.harness.servers import Apache
 
 
 def run(binary, apache, folder, batches=10):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our node and Apache Kafka in turn on the same directories, each stopped cleanly or, with `--killed`, by kill -9:
 `both_ways.py --times N --first apache ...`.
 
@@ -17,12 +16,10 @@ import re
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import group_client  # noqa: E402
-from cell import Cell, Conversation, run_alone  # noqa: E402
-from node import OTHER  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.apache.interop_node import Cell, Conversation, run_alone
+from tests.harness.node import OTHER
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client
 
 SETTINGS = {
     "log.segment.delete.delay.ms": "60000",

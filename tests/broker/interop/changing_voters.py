@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A controller of ours joins a quorum of Apache Kafka's, votes and leaves again, and one of Apache's does the same with ours, by
 Apache's own tool: `changing_voters.py --binary PATH --jars DIR --classes DIR [--guest apache|highwater]`.
 
@@ -13,12 +12,8 @@ import time
 from collections.abc import Iterator
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import run_alone  # noqa: E402
-from log_files import batches  # noqa: E402
-from mixed_quorum import (  # noqa: E402
+from tests.broker.interop.log_files import batches
+from tests.broker.interop.mixed_quorum import (
     SETTINGS,
     SHELL,
     TopicMaker,
@@ -28,11 +23,12 @@ from mixed_quorum import (  # noqa: E402
     tree,
     without_leftovers,
 )
-from clusters import Cluster  # noqa: E402
-from node import BOTH, OTHER, Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from tools import Runner  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.cli.interop.tools import Runner
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH, OTHER, Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 HOSTS, GUEST = (1, 2, 3), 4
 TOPICS = 200

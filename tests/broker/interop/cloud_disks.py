@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""The package index over TLS to three nodes on limited disks (bench/limited_disk.py), through a power cut of all nodes amid the load. Four
+"""The package index over TLS to three nodes on limited disks (tests/harness/faults/limited_disk.py), through a power cut of all nodes amid the load. Four
 groups read at the end of the logs, and a fifth catches up from the disks. All must read each record at its acknowledged offset. Needs root."""
 
 import argparse
@@ -8,18 +7,15 @@ import os
 import sys
 from contextlib import ExitStack, closing
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "support"), os.path.join(HERE, "..", "..", "bench")]
-
-import corpus  # noqa: E402
-import damage  # noqa: E402
-from cell import Conversation, run_alone  # noqa: E402
-from certificates import Authority, write_properties  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from limited_disk import LimitedDisk, is_available  # noqa: E402
-from node import BOTH  # noqa: E402
-from power_cuts import freeze, require  # noqa: E402
-from servers import Apache, free_port  # noqa: E402
+from tests.broker.interop.power_cuts import freeze, require
+from tests.harness import corpus
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.faults import damage
+from tests.harness.faults.limited_disk import LimitedDisk, is_available
+from tests.harness.node import BOTH
+from tests.harness.security.certificates import Authority, write_properties
+from tests.harness.servers import Apache, free_port
 
 TOPIC, LATE = "packages", "late"
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 4

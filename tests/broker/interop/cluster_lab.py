@@ -1,24 +1,19 @@
-#!/usr/bin/env python3
 """A lab that many courses on Kafka give, command by command with Apache's own tools: brokers 1 to 3 and a controller on one
 machine, topics with and without replicas, brokers that stop and come back in another order, and an election that loses records.
 
 cluster_lab.py --binary PATH --jars DIR --classes DIR [--server highwater|apache] [--only WORD]"""
 
 import argparse
-import os
 import re
 import sys
 from collections.abc import Callable
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import run_alone  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from servers import Apache  # noqa: E402
-from tools import Runner  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.cli.interop.tools import Runner
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 NOT_ENOUGH_REPLICAS = 19
 SETTINGS = {

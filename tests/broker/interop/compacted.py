@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our compaction and Apache's on the same directories: `compacted.py --binary PATH --jars DIR --classes DIR`.
 
 Apache's node writes tables with every codec, with tombstones, headers and transactions (java/Tables.java), and compacts
@@ -17,13 +16,11 @@ import time
 from collections.abc import Callable
 from typing import TextIO, TypeVar
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from both_ways import format_cell, read_lines  # noqa: E402
-from cell import Cell, Conversation, run_alone  # noqa: E402
-from log_files import batches  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.both_ways import format_cell, read_lines
+from tests.broker.interop.log_files import batches
+from tests.harness.apache.interop_node import Cell, Conversation, run_alone
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 T = TypeVar("T")
 

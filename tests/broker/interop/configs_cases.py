@@ -1,7 +1,20 @@
 """What is asked about configurations of both servers, in order, on a fresh node 1: (name, what to call, arguments)."""
 
-from config_requests import (APPEND, BROKER, BROKER_LOGGER, CLIENT_METRICS, DELETE, GROUP, SET, SUBTRACT, TOPIC, alter,
-                             describe, incremental_alter, list_resources)
+from tests.harness.wire.config_requests import (
+    APPEND,
+    BROKER,
+    BROKER_LOGGER,
+    CLIENT_METRICS,
+    DELETE,
+    GROUP,
+    SET,
+    SUBTRACT,
+    TOPIC,
+    alter,
+    describe,
+    incremental_alter,
+    list_resources,
+)
 
 LONG = "x" * 32768
 LOG = "kafka.server.BrokerServer"  # a logger that both have

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Sends the same requests about configurations to two servers and prints what differs.
 
     configs_compare.py ask PORT FILE        answers of one server as JSON
@@ -6,15 +5,11 @@
 """
 
 import json
-import os
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from config_requests import alter, incremental_alter  # noqa: E402
-from configs_cases import CASES  # noqa: E402
-from kafka_wire import Connection, leader_of, settle  # noqa: E402
+from tests.broker.interop.configs_cases import CASES
+from tests.harness.wire.config_requests import alter, incremental_alter
+from tests.harness.wire.kafka_wire import Connection, leader_of, settle
 
 
 def plain(value):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kafka Connect on three of our nodes: `connect.py --binary PATH --jars DIR --classes DIR [--lines N] [--rounds N]`.
 
 Two workers in distributed mode read a file that grows, exactly once, into a topic, and write the topic to another file and to a
@@ -22,17 +21,15 @@ import urllib.error
 import urllib.request
 from typing import Any, TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import corpus as corpora  # noqa: E402
-from cell import run_alone  # noqa: E402
-from programs import CommittedReader, Programs  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from servers import Apache, Server, free_port  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-from word_count import LONG, VICTIMS, await_in_sync  # noqa: E402
+from tests.broker.interop.programs import CommittedReader, Programs
+from tests.broker.interop.word_count import LONG, VICTIMS, await_in_sync
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.paths import JARS_SCRIPT
+from tests.harness.servers import Apache, Server, free_port
+from tests.harness.waiting import PATIENCE, until
 
 TOPIC, TABLE = "lines", "lines"
 SETTINGS = {"default.replication.factor": "3", "min.insync.replicas": "2", "group.initial.rebalance.delay.ms": "0"}
@@ -272,7 +269,7 @@ def run(binary: str, apache: Apache, folder: str, jdbc: str, count: int, rounds:
 
 def jdbc_sink() -> str:
     """The folder of its jars; empty when they cannot be had."""
-    done = subprocess.run([os.path.join(os.path.dirname(HERE), "support", "apache", "jars.sh"), "jdbc"], capture_output=True, text=True)
+    done = subprocess.run([JARS_SCRIPT, "jdbc"], capture_output=True, text=True)
     return done.stdout.strip() if done.returncode == 0 else ""
 
 

@@ -10,7 +10,6 @@ import contextlib
 import fnmatch
 import itertools
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -20,17 +19,15 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
-
-import corpus  # noqa: E402
-import damage_topics as topics  # noqa: E402
-from clusters import Cluster, placements_on  # noqa: E402
-from damage import log_bytes  # noqa: E402
-from damage_kinds import DAMAGES, DIRECTORY_FILES, METADATA_FILES, PARTITION_FILES, harm, split_batches  # noqa: E402
-from damage_topics import COMPACTED, LATE, PLAIN, NotYet, Partition, Wrong  # noqa: E402
-from group_client import apis  # noqa: E402
-from node import BOTH  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop import damage_topics as topics
+from tests.broker.interop.damage_kinds import DAMAGES, DIRECTORY_FILES, METADATA_FILES, PARTITION_FILES, harm, split_batches
+from tests.broker.interop.damage_topics import COMPACTED, LATE, PLAIN, NotYet, Partition, Wrong
+from tests.harness import corpus
+from tests.harness.clusters import Cluster, placements_on
+from tests.harness.faults.damage import log_bytes
+from tests.harness.node import BOTH
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import apis
 
 STOPS = ("stop", "kill")
 PLACES = {"plain": PARTITION_FILES, "compacted": PARTITION_FILES, "directory": DIRECTORY_FILES, "metadata": METADATA_FILES}

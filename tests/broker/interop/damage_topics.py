@@ -5,12 +5,12 @@ import struct
 import time
 from dataclasses import dataclass, field
 
-import txn_client
-from clusters import placements_on
-from damage_kinds import split_batches
-from group_client import Speaker
-from kafka_wire import Connection, crc32c, varint
-from waiting import PATIENCE, until
+from tests.broker.interop.damage_kinds import split_batches
+from tests.harness.clusters import placements_on
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, crc32c, varint
 
 PRODUCE, FETCH, LIST_OFFSETS, CREATE_TOPICS, DELETE_RECORDS, ELECT_LEADERS = 0, 1, 2, 19, 21, 43
 PLAIN, COMPACTED, LATE = "packages", "latest", "created-last"

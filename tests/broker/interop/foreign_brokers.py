@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Apache's brokers in a cluster of our controller: `foreign_brokers.py --binary PATH --jars DIR --classes DIR`.
 
 They register, make topics, replicate; one is killed, its partitions move and its replicas leave the in-sync sets; it comes
@@ -14,13 +13,11 @@ import sys
 from contextlib import closing
 from typing import TextIO
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from cell import run_alone  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from node import random_id  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.node import random_id
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 TOPIC = "shared"
 PARTITIONS = 4

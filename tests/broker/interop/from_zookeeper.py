@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The steps of docs/zookeeper.md: Apache Kafka 3.9 migrates two brokers from ZooKeeper to a KRaft controller, and Highwater takes over
 node by node, while clients write with acks=all and a group reads and commits. The checks are those of rolling_takeover.py.
 
@@ -13,18 +12,15 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import old_broker  # noqa: E402
-from cell import Conversation, run_alone  # noqa: E402
-from clusters import CONTROLLER, Cluster, placement_of  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import Connection, produce_when_led  # noqa: E402
-from node import START_SECONDS, Node, Settings  # noqa: E402
-from rolling_takeover import QUESTIONS, WISHES, Operator, check_same, settle_group  # noqa: E402
-from servers import Apache, Server, free_port  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop import old_broker
+from tests.broker.interop.rolling_takeover import QUESTIONS, WISHES, Operator, check_same, settle_group
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.node import START_SECONDS, Node, Settings
+from tests.harness.servers import Apache, Server, free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, produce_when_led
 
 BROKERS = (1, 2)
 INVALID_RECORD = 87
@@ -135,7 +131,7 @@ def play(migration: Migration, zookeeper: Server, load: Conversation) -> str:
 
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
-    jars, port = old_broker.jars(HERE, "3.9"), free_port()
+    jars, port = old_broker.jars("3.9"), free_port()
     last_with_zookeeper = Apache(jars, folder, ["-XX:TieredStopAtLevel=1"])
     config = Path(folder, "zookeeper.properties")
     config.write_text(f"clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={folder}/zookeeper\n", encoding="utf-8")

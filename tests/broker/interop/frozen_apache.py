@@ -1,21 +1,16 @@
-#!/usr/bin/env python3
 """A frozen broker of Apache Kafka keeps Kafka's timeouts in a cluster whose Highwater brokers are replaced early:
-`silent_apache.py --binary PATH --jars DIR --classes DIR`."""
+`frozen_apache.py --binary PATH --jars DIR --classes DIR`."""
 
 import argparse
-import os
 import signal
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import run_alone  # noqa: E402
-from leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.wire.kafka_wire import Connection
 
 APACHE, FROZEN, WITNESS = 4, 3, 2
 KINDS = {1: "highwater", WITNESS: "highwater", FROZEN: "highwater", APACHE: "apache"}

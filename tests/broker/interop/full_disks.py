@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The package index is written again and again to three nodes with equal small disks. They fill three times; retention, the deletion
 of a topic and DeleteRecords each get them out without a restart. Every acknowledged batch is read while the disks are full. At the end
 they are filled once more, and Apache Kafka and the release in HIGHWATER_EARLIER each take over a node. Needs root."""
@@ -10,19 +9,17 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import damage  # noqa: E402
-from cell import run_alone  # noqa: E402
-from clusters import Cluster, placements_of  # noqa: E402
-from kafka_wire import Connection, delete_records  # noqa: E402
-from keyed_records import batch_of, whole_batches  # noqa: E402
-from power_cut import is_available  # noqa: E402
-from power_cuts import CHECKSUM_AT, read_index, require  # noqa: E402
-from servers import Apache  # noqa: E402
-from small_disks import MIB, fill, free_bytes, start_cluster, usable_bytes, wait_writable  # noqa: E402
-from tiering import Partition  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.power_cuts import CHECKSUM_AT, read_index, require
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.faults import damage
+from tests.harness.faults.power_cut import is_available
+from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, usable_bytes, wait_writable
+from tests.harness.servers import Apache
+from tests.harness.storage.tiering import Partition
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records
+from tests.harness.wire.keyed_records import batch_of, whole_batches
 
 ASSIGNMENT = [[(index + shift) % 3 + 1 for shift in range(3)] for index in range(6)]
 RECORDS_PER_BATCH = 100

@@ -1,24 +1,28 @@
-#!/usr/bin/env python3
 """Share and streams groups move from Apache Kafka to Highwater and back, on the same directories.
 
 Members keep their epochs and assignments. Each server accepts some records and leaves a gap of released ones; the next server must
 deliver exactly the rest. Groups that Highwater created or deleted must load in Apache."""
 
 import argparse
-import os
 import sys
 from contextlib import closing
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from access_control import fields, produce_request, succeed, topics_request  # noqa: E402
-from cell import Cell, run_alone  # noqa: E402
-from group_client import COMMIT, FETCH, LIST, Speaker, find_coordinator  # noqa: E402
-from group_members import (ALTER_SHARE_OFFSETS, SHARE_DESCRIBE, STREAMS_DESCRIBE, ShareMember, StreamsMember, counting_topology,  # noqa: E402
-                           share_starts, start_offsets)
-from kafka_wire import record_batch  # noqa: E402
-from share_session import ACCEPT, RELEASE, ShareSession  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.apache.interop_node import Cell, run_alone
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import fields, produce_request, succeed, topics_request
+from tests.harness.wire.group_client import COMMIT, FETCH, LIST, Speaker, find_coordinator
+from tests.harness.wire.group_members import (
+    ALTER_SHARE_OFFSETS,
+    SHARE_DESCRIBE,
+    STREAMS_DESCRIBE,
+    ShareMember,
+    StreamsMember,
+    counting_topology,
+    share_starts,
+    start_offsets,
+)
+from tests.harness.wire.kafka_wire import record_batch
+from tests.harness.wire.share_session import ACCEPT, RELEASE, ShareSession
 
 SETTINGS = {
     "offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "2", "group.streams.num.standby.replicas": "1",

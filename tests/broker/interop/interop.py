@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Foreign clients and Apache's own tools against a running node: `interop.py --mode smoke|full --binary PATH --jars DIR`.
 
 Prints one line per check and closes with `N passed, N failed, N skipped`. What could not run says NOT RUN, never ok.
@@ -16,51 +15,48 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients"))
-
-import balancing  # noqa: E402
-import both_ways  # noqa: E402
-import changing_voters  # noqa: E402
-import clients  # noqa: E402
-import cluster_lab  # noqa: E402
-import client_versions  # noqa: E402
-import cloud_disks  # noqa: E402
-import compacted  # noqa: E402
-import connect  # noqa: E402
-import corpus as corpora  # noqa: E402
-import foreign_brokers  # noqa: E402
-import from_zookeeper  # noqa: E402
-import full_disks  # noqa: E402
-import killed_writer  # noqa: E402
-import leftovers  # noqa: E402
-import logins  # noqa: E402
-import group_takeover  # noqa: E402
-import mixed_assignors  # noqa: E402
-import mixed_authorization  # noqa: E402
-import mixed_brokers  # noqa: E402
-import mixed_groups  # noqa: E402
-import mixed_quorum  # noqa: E402
-import mixed_repair  # noqa: E402
-import mixed_voter_repair  # noqa: E402
-import old_broker as old_brokers  # noqa: E402
-import power_cuts  # noqa: E402
-import raised_quorum  # noqa: E402
-import rolling_takeover  # noqa: E402
-import rolling_upgrade  # noqa: E402
-import share_queue  # noqa: E402
-import share_tools  # noqa: E402
-import shared_group  # noqa: E402
-import silent_apache  # noqa: E402
-import takeover  # noqa: E402
-import tools  # noqa: E402
-import word_count  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.broker.interop import (
+    balancing,
+    both_ways,
+    changing_voters,
+    cloud_disks,
+    cluster_lab,
+    compacted,
+    connect,
+    foreign_brokers,
+    from_zookeeper,
+    frozen_apache,
+    full_disks,
+    group_takeover,
+    killed_writer,
+    leftovers,
+    logins,
+    mixed_authorization,
+    mixed_brokers,
+    mixed_groups,
+    mixed_quorum,
+    mixed_repair,
+    mixed_voter_repair,
+    old_broker as old_brokers,
+    power_cuts,
+    raised_quorum,
+    rolling_takeover,
+    rolling_upgrade,
+    share_queue,
+    takeover,
+    word_count,
+)
+from tests.broker.interop.clients import clients
+from tests.cli.interop import share_tools, tools
+from tests.client.interop import client_versions, mixed_assignors, shared_group
+from tests.harness import corpus as corpora
+from tests.harness.node import Node
+from tests.harness.paths import DOCS, built_program
+from tests.harness.servers import Apache
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 SMOKE_RECORDS = 5_000
-OWN_CLIENT = os.path.join(os.path.dirname(__file__), "..", "..", "build", "release", "bin", "own_client")
+OWN_CLIENT = built_program("own_client")
 DUMP_TROUBLE = (b"Invalid", b"invalid", b"corrupt", b"Mismatches", b"mismatch", b"not valid", b"Index sanity check failed",
                 b"isvalid: false", b"Could not", b"Exception", b"ERROR", b"Error at")
 
@@ -162,7 +158,7 @@ def console_consumer(report, apache, server, topics, corpus):
 
 def java_example(report, apache, server, folder):
     """The Java program of docs/compatibility.md, as written except for the port."""
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "compatibility.md"), encoding="utf-8") as page:
+    with open(DOCS / "compatibility.md", encoding="utf-8") as page:
         program = re.search(r"```java\n(.*?)```", page.read(), re.S).group(1)
     source = os.path.join(folder, "First.java")
     with open(source, "w", encoding="utf-8") as file:
@@ -263,7 +259,7 @@ def start_beside(arguments, apache, folder):
         return work
 
     def old_broker(own, log):
-        jars = old_brokers.jars(os.path.dirname(os.path.abspath(__file__)))
+        jars = old_brokers.jars()
         return f"{old_brokers.run(arguments.binary, apache, own, jars, log)} logs of magic 0 and 1 from Kafka 2.8"
 
     def left_over(own, log):
@@ -335,8 +331,8 @@ def run_alone(arguments, report, apache, folder):
         return f"a cluster of Apache changes over node by node, {rolling_takeover.run(arguments.binary, apache, own, 3, log)}"
 
     def back_up_packages(_own, log):
-        script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "backup_packages.py")
-        done = subprocess.run([sys.executable, script, "--binary", arguments.binary], check=True, stdout=subprocess.PIPE, stderr=log, text=True)
+        command = [sys.executable, "-m", "tests.broker.interop.backup_packages", "--binary", arguments.binary]
+        done = subprocess.run(command, check=True, stdout=subprocess.PIPE, stderr=log, text=True)
         return "; ".join(done.stdout.splitlines())
 
     def count_words(own, log):
@@ -354,7 +350,7 @@ def run_alone(arguments, report, apache, folder):
         ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
         ("mixed voter repair", lambda own, _: mixed_voter_repair.run(arguments.binary, apache, own)),
         ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
-        ("a frozen broker of Apache", lambda own, log: silent_apache.run(arguments.binary, apache, own)),
+        ("a frozen broker of Apache", lambda own, log: frozen_apache.run(arguments.binary, apache, own)),
         ("killed amid large writes", lambda own, _: killed_writer.run(arguments.binary, apache, own)),
         ("backups under load", back_up_packages),
         ("words", count_words),

@@ -5,8 +5,8 @@ import random
 import struct
 import threading
 
-from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
-from node import Node
+from tests.harness.node import Node
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
 
 TOPIC = "large"
 ACKNOWLEDGED = 100

@@ -6,8 +6,8 @@ import glob
 import os
 import shutil
 
-from both_ways import SETTINGS, format_cell, read_lines
-from cell import Cell
+from tests.broker.interop.both_ways import SETTINGS, format_cell, read_lines
+from tests.harness.apache.interop_node import Cell
 
 UNIQUE = "0123456789abcdef0123456789abcdef"
 

@@ -6,19 +6,15 @@ import contextlib
 import os
 import socket
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-HERE = Path(__file__).absolute().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE / "clients")]
-
-import catalogue  # noqa: E402
-from identity_providers import Kdc, OAuthProvider, SigningKey  # noqa: E402
-from sasl_client import SCRAM, SECURITY, client_settings, jaas, password_settings, scram_arguments  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.clients import catalogue
+from tests.harness.node import Node
+from tests.harness.security.identity_providers import Kdc, OAuthProvider, SigningKey
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SCRAM, SECURITY, client_settings, jaas, password_settings, scram_arguments
 
 PASSWORDS = ("PLAIN", *SCRAM)
 FRANZ_GO = catalogue.Client("franz_go_logins", "franz-go", "1.22.4", catalogue.go)

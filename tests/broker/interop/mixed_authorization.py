@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The access matrix on mixed clusters: its expectations hold for Apache's broker and Apache's controller, and each
 implementation authorizes the requests that the other forwards."""
 
@@ -6,12 +5,10 @@ import argparse
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from access_matrix import CLUSTER_SETTINGS, Matrix  # noqa: E402
-from cell import run_alone  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.broker.support.access_matrix import CLUSTER_SETTINGS, Matrix
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.servers import Apache
 
 
 def run(binary: str, apache: Apache, folder: str) -> str:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our broker and one of Apache Kafka keep the same partitions under our controller, and each is killed in turn while
 producers wait for all replicas: `mixed_brokers.py --binary PATH --jars DIR --classes DIR [--rounds N]`.
 
@@ -12,15 +11,12 @@ import sys
 import time
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import Conversation, run_alone  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import Node  # noqa: E402
-from log_files import batches  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.log_files import batches
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 KINDS = {1: "highwater", 2: "apache"}
 PREFIX = "load-"

@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 """ACLs for groups beside Apache Kafka, which ignores them: nobody gains a right through its broker or its controller."""
 
 import argparse
-import os
 import sys
 from contextlib import ExitStack, closing
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from access_control import DENY, PREFIXED, STANDARD_AUTHORIZER, Op  # noqa: E402
-from cell import run_alone  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from group_rights import POLICY_VIOLATION, TOPIC_DENIED, acl, count_acls, grant  # noqa: E402
-from identity_providers import base64url  # noqa: E402
-from sasl_client import SECURITY, SaslConnection, jaas  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.security.identity_providers import base64url
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import DENY, PREFIXED, STANDARD_AUTHORIZER, Op
+from tests.harness.wire.group_rights import POLICY_VIOLATION, TOPIC_DENIED, acl, count_acls, grant
+from tests.harness.wire.sasl_client import SECURITY, SaslConnection, jaas
 
 SETTINGS = {
     "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT", "inter.broker.listener.name": "SECURE",

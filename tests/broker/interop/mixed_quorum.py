@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A quorum of three controllers, some of them ours and some Apache Kafka's: `mixed_quorum.py --binary PATH --jars DIR --classes DIR
 [--kinds ahh] [--apart] [--dynamic]`.
 
@@ -17,18 +16,15 @@ import time
 from collections.abc import Mapping
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import run_alone  # noqa: E402
-from config_requests import SET, TOPIC, describe, incremental_alter  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from log_files import batches  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH, Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from tools import Runner  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.log_files import batches
+from tests.cli.interop.tools import Runner
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH, Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import SET, TOPIC, describe, incremental_alter
+from tests.harness.wire.kafka_wire import Connection
 
 KINDS = {"a": "apache", "h": "highwater"}
 NO_ERROR, UNKNOWN_TOPIC, TOPIC_EXISTS = 0, 3, 36

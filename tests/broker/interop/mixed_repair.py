@@ -1,16 +1,12 @@
 """A damaged Highwater leader among Apache nodes: Apache's controller takes its leadership, an Apache broker supplies the batch."""
 
-import os
-import sys
 from typing import TextIO
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
-
-import damage  # noqa: E402
-from clusters import CONTROLLER, Cluster  # noqa: E402
-from kafka_wire import record_batch  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.faults import damage
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import record_batch
 
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A voter that lost its metadata log copies it from an Apache leader, follows that leader while its disk hangs, and is then replaced
 by Apache Kafka: `mixed_voter_repair.py --binary PATH --jars DIR --classes DIR`."""
 
@@ -6,16 +5,13 @@ import argparse
 import os
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import run_alone  # noqa: E402
-from clusters import Cluster, placements_on  # noqa: E402
-from faulty_disk import FaultyDisk  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from node import BOTH  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster, placements_on
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 APACHE, HARMED, LAGGING = 1, 2, 3
 TOPIC_ALREADY_EXISTS = 36

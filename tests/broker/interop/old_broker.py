@@ -9,10 +9,11 @@ import os
 import shutil
 import subprocess
 
-import log_files
-from both_ways import SETTINGS, read_lines
-from cell import Cell, Conversation
-from servers import Server, free_port
+from tests.broker.interop import log_files
+from tests.broker.interop.both_ways import SETTINGS, read_lines
+from tests.harness.apache.interop_node import Cell, Conversation
+from tests.harness.paths import JARS_SCRIPT
+from tests.harness.servers import Server, free_port
 
 FORMATS = {"magic-0": "0.9.0", "magic-1": "0.10.0"}
 
@@ -120,9 +121,9 @@ def run(binary, apache, folder, old_jars, log):
     return count
 
 
-def jars(here, release="old"):
+def jars(release="old"):
     """The folder with the old broker's jars; RuntimeError with why there is none."""
-    found = subprocess.run([os.path.join(here, "..", "support", "apache", "jars.sh"), release], capture_output=True, text=True)
+    found = subprocess.run([JARS_SCRIPT, release], capture_output=True, text=True)
     if found.returncode != 0:
         raise RuntimeError(found.stderr.strip())
     return found.stdout.strip()

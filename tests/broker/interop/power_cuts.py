@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The package index, keyed over 1,000 partitions on three nodes, through power cuts of all nodes at once; some cuts come during the replay
 of the journal. Meanwhile a leader is truncated, a topic is deleted and created again, records are deleted and a table is compacted.
 Nothing acknowledged may be lost, and nothing removed may return. At the end Apache Kafka serves the directories.
@@ -20,18 +19,16 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import TextIO
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import corpus  # noqa: E402
-import damage  # noqa: E402
-from cell import run_alone  # noqa: E402
-from clusters import Cluster, placements_of, placements_on  # noqa: E402
-from kafka_wire import Connection, delete_records, record_batch, string  # noqa: E402
-from keyed_records import Record, batch_of, murmur2, offset_after, whole_batches  # noqa: E402
-from node import BOTH, JOURNAL, Node, NodeProcess  # noqa: E402
-from power_cut import Disk, is_available  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness import corpus
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster, placements_of, placements_on
+from tests.harness.faults import damage
+from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.node import BOTH, JOURNAL, Node, NodeProcess
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch, string
+from tests.harness.wire.keyed_records import Record, batch_of, murmur2, offset_after, whole_batches
 
 PACKAGES, TRUNCATED, RECREATED, TRIMMED, TABLE = "packages", "truncated", "recreated", "trimmed", "table"
 RECORDS_PER_STEP = 100

@@ -4,7 +4,7 @@ import signal
 import subprocess
 import threading
 
-from servers import Process
+from tests.harness.servers import Process
 
 
 class Programs:

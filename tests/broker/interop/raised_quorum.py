@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A static quorum of one that is raised to kraft.version 1 with Apache's tool: `raised_quorum.py ...`.
 
 Once under our node and once under Apache's; then the other one opens the directories, and so on in turn: by the log, by a
@@ -10,10 +9,8 @@ import os
 import re
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from cell import Cell, run_alone  # noqa: E402
-from node import OTHER  # noqa: E402
+from tests.harness.apache.interop_node import Cell, run_alone
+from tests.harness.node import OTHER
 
 SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "2000"}
 WISHES = (["upgrade", "--feature", "kraft.version=1", "--dry-run"], ["upgrade", "--feature", "kraft.version=1"],

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A cluster of three nodes of Apache Kafka is replaced node by node by ours, on the same directories and ports, and given back,
 while clients write with acks=all and groups read and commit: `rolling_takeover.py --binary PATH --jars DIR --classes DIR [--rounds N]
 [--dynamic] [--secure]`.
@@ -16,15 +15,12 @@ import time
 from contextlib import closing
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import Conversation, run_alone  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH, OTHER  # noqa: E402
-from secured_cluster import GRANTS, SecuredCluster  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.secured_cluster import GRANTS, SecuredCluster
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH, OTHER
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 NODES = (1, 2, 3)
 SETTINGS = {

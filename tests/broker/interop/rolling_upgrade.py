@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The steps of docs/upgrades.md: three nodes of an earlier release are upgraded one by one and rolled back, while clients write with
 acks=all and groups read and commit. The checks are those of rolling_takeover.py.
 
@@ -11,15 +10,12 @@ import sys
 from contextlib import closing
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from cell import Conversation, run_alone  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from rolling_takeover import NODES, SETTINGS, WISHES, Operator, check_same, settle_group  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.rolling_takeover import NODES, SETTINGS, WISHES, Operator, check_same, settle_group
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
 
 NEW_KEY = "confluent.value.schema.validation"
 

@@ -4,8 +4,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from certificates import RSA, Authority, write_properties
-from waiting import PATIENCE
+from tests.harness.security.certificates import RSA, Authority, write_properties
+from tests.harness.waiting import PATIENCE
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Five Java share consumers work through the package index on one partition of three nodes: `share_queue.py --binary PATH --jars DIR
 --classes DIR [--entries N]`.
 
@@ -18,19 +17,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import NamedTuple, TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import corpus as corpora  # noqa: E402
-from access_control import succeed  # noqa: E402
-from cell import run_alone  # noqa: E402
-from group_client import FIND_COORDINATOR, Speaker, Value  # noqa: E402
-from programs import Programs  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-from word_count import LONG, await_in_sync  # noqa: E402
+from tests.broker.interop.programs import Programs
+from tests.broker.interop.word_count import LONG, await_in_sync
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import FIND_COORDINATOR, Speaker, Value
 
 METADATA, CREATE_TOPICS, ALTER_CONFIGS, STATE_SUMMARY = 3, 19, 44, 87
 TOPIC, WORKERS, POISON_EVERY, DELIVERY_LIMIT = "packages", 5, 3001, 5

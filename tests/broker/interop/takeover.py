@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our node and Apache Kafka in turn on the same directories, each killed under load: `takeover.py --rounds N ...`.
 
 A round: one of them runs under a client that notes what was acknowledged (java/Load.java); kill -9 at a random moment; a
@@ -13,12 +12,10 @@ import random
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-import log_files  # noqa: E402
-from cell import Cell, Conversation, log_dirs, run_alone  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from node import Node  # noqa: E402
+from tests.broker.interop import log_files
+from tests.harness.apache.interop_node import Cell, Conversation, log_dirs, run_alone
+from tests.harness.node import Node
+from tests.harness.wire.kafka_wire import Connection
 
 API_VERSIONS = 18
 ROUNDS_PER_GENERATION = 5

@@ -1,4 +1,4 @@
-"""sick_nodes.py BINARY [CASE...]: measures how three combined nodes with default timeouts survive a disk that hangs, is full or is
+"""unhealthy_nodes.py BINARY [CASE...]: measures how three combined nodes with default timeouts survive a disk that hangs, is full or is
 slow, and a leader that is paused or cut off for 4 s. CASE is `disks`, `chains` or `leases`. Prints each figure, and fails if one
 misses its limit. Needs a quiet machine."""
 
@@ -9,10 +9,8 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync  # noqa: E402
-from sick_cluster import SickCluster, Writer, sick_cluster  # noqa: E402
+from tests.broker.support.faulty_cluster import SickCluster, Writer, sick_cluster
+from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync
 
 RESUME_SECONDS_MAX = 10
 WATCH_SECONDS = 10

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kafka Streams counts the words of the package index, exactly once, on three of our nodes: `word_count.py --binary PATH --jars DIR
 --classes DIR [--entries N] [--kills N] [--protocol classic|streams]`.
 
@@ -16,18 +15,15 @@ from collections import Counter
 from contextlib import closing
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import corpus as corpora  # noqa: E402
-from cell import run_alone  # noqa: E402
-from group_client import LIST, Speaker  # noqa: E402
-from placements import placements  # noqa: E402
-from programs import CommittedReader, Programs  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.programs import CommittedReader, Programs
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import LIST, Speaker
+from tests.harness.wire.placements import placements
 
 INPUT, OUTPUT = "packages", "words"
 SETTINGS = {"default.replication.factor": "3", "min.insync.replicas": "2", "num.partitions": "4", "group.initial.rebalance.delay.ms": "0",

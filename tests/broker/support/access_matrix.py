@@ -8,13 +8,29 @@ from collections.abc import Iterator
 from contextlib import closing
 from typing import Any, NamedTuple
 
-from access_control import (ANY_ACL, DENY, EVERYTHING, SETTINGS, Kind, Op, Right, acl_count, create_acls, errors, fields, lock_down,
-                            on_cluster, produce_request, succeed, topics_request)
-from clusters import CONTROLLER, Cluster
-from group_client import Speaker, Value, apis
-from group_members import StreamsMember, counting_topology, start_offsets
-from kafka_wire import crc32c, record_batch
-from waiting import PATIENCE, until
+from tests.harness.clusters import CONTROLLER, Cluster
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import (
+    ANY_ACL,
+    DENY,
+    EVERYTHING,
+    SETTINGS,
+    Kind,
+    Op,
+    Right,
+    acl_count,
+    create_acls,
+    errors,
+    fields,
+    lock_down,
+    on_cluster,
+    produce_request,
+    succeed,
+    topics_request,
+)
+from tests.harness.wire.group_client import Speaker, Value, apis
+from tests.harness.wire.group_members import StreamsMember, counting_topology, start_offsets
+from tests.harness.wire.kafka_wire import crc32c, record_batch
 
 CLUSTER_SETTINGS = SETTINGS | {
     "offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1", "transaction.state.log.replication.factor": "1",
@@ -24,7 +40,7 @@ CLUSTER_SETTINGS = SETTINGS | {
 TOPIC, GROUP, TRANSACTION = HIDDEN = "secret-topic", "secret-group", "secret-transaction"
 SHARE_GROUP = "shared"
 DENIED = {Kind.TOPIC: 29, Kind.GROUP: 30, Kind.CLUSTER: 31, Kind.TRANSACTIONAL_ID: 53}
-# These need no right. Delegation tokens need a login: their matrix is in tests/blackbox/token_rights_test.py.
+# These need no right. Delegation tokens need a login: their matrix is in tests/broker/blackbox/token_rights_test.py.
 NOT_IN_MATRIX = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry",
                  "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"}
 
@@ -130,7 +146,7 @@ def share_state_cases(topic_id: bytes) -> Iterator[Case]:
 def share_partition_cases(topic_id: bytes) -> Iterator[Case]:
     member = {"GroupId": GROUP, "MemberId": "m"}
     yield Case("ShareFetch", member | {"Topics": topics(topic_id, {})}, [group(Op.READ), topic(Op.READ)])
-    # A member without a session gets no further than its group. tests/blackbox/share_fetch_test.py covers the right on the topic.
+    # A member without a session gets no further than its group. tests/broker/blackbox/share_fetch_test.py covers the right on the topic.
     yield Case("ShareAcknowledge", member | {"Topics": topics(topic_id, {})}, [group(Op.READ)])
 
 

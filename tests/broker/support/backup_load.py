@@ -10,15 +10,14 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field
 
-import group_client
-import txn_client
-from config_requests import SET, TOPIC, incremental_alter
-from damage import QUICK_CHECKPOINTS, keyed_batch
-from group_client import Speaker
-from kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
-from keyed_records import Record, offset_after, records_in, whole_batches
-from node import Node
-from waiting import PATIENCE, until
+from tests.harness.faults.damage import QUICK_CHECKPOINTS, keyed_batch
+from tests.harness.node import Node
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch
+from tests.harness.wire.keyed_records import Record, offset_after, records_in, whole_batches
 
 OFFSET_FETCH, ALTER_REPLICA_LOG_DIRS, OUT_OF_RANGE = 9, 34, 1
 # The idle partitions lie between the ledgers, so that their ends are read at different times.

@@ -11,9 +11,9 @@ from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 
-from clusters import CONTROLLER, Cluster, placements_on
-from kafka_wire import Connection, record_batch, uvarint
-from waiting import PATIENCE, until
+from tests.harness.clusters import CONTROLLER, Cluster, placements_on
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, record_batch, uvarint
 
 TOPIC = "orders"
 RACKS = {1: "a", 2: "b", 3: "c", 4: "a", 5: "d"}

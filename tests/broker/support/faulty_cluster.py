@@ -8,13 +8,13 @@ import threading
 import time
 from collections.abc import Iterator, Mapping
 
-from cut_network import CuttableQuorum
-from faulty_disk import FaultyDisk
-from kafka_wire import Connection
-from leader_changes import leader_on, wait_in_sync
-from monitoring import Scrape
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.faults.cut_network import CuttableQuorum
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.leader_changes import leader_on, wait_in_sync
+from tests.harness.monitoring import Scrape
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 REQUEST_TIMEOUT_MS = 30_000  # the default of Kafka's producer
 WRITE_PAUSE = 0.005

@@ -5,17 +5,15 @@ import re
 import shlex
 import subprocess
 import unittest
-from pathlib import Path
 
-import group_acls_test as scene
-from harness import BINARY
+from tests.broker.blackbox import group_acls_test as scene
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.security.ldap_server import SLAPD
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SCRAM, password_settings
 
-from ldap_server import SLAPD
-from sasl_client import SCRAM, password_settings
-from services import Platform
-from waiting import PATIENCE, until
-
-PAGE = (Path(__file__).parents[2] / "docs/authorization.md").read_text(encoding="utf-8").split("## Who may do what")[1]
+PAGE = (DOCS / "authorization.md").read_text(encoding="utf-8").split("## Who may do what")[1]
 
 
 @unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")

@@ -7,14 +7,13 @@ import struct
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
-
-import group_client
-import txn_client
-from clusters import Cluster, placements_of
-from kafka_wire import Connection, produce_when_led
-from servers import free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.kafka_wire import Connection, produce_when_led
 
 LONG = "net.example.shipping.parcels.scanned.v2"
 # A tool that waited for its own timeout would outlast the test's patience, so no test measures time.
@@ -126,7 +125,7 @@ class OneNode(ToolTest):
         producer = txn_client.Producer(speaker, "copier", joins=True)
         self.assertEqual((producer.begin(600_000), producer.put_offset("pending", "parcels", 0, 5)), (0, 0))
         self.assertEqual(self.committed("pending"), [2])
-        done = subprocess.run([os.path.join(os.path.dirname(BINARY), "admin_api")], capture_output=True, text=True, timeout=PATIENCE,
+        done = subprocess.run([built_program("admin_api")], capture_output=True, text=True, timeout=PATIENCE,
                               env=os.environ | {"BOOTSTRAP_SERVERS": f"127.0.0.1:{self.port}"})
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -10,10 +10,10 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from harness import BINARY, NodeTest
-
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class Terminal:
@@ -138,7 +138,7 @@ class ShortCommands(unittest.TestCase):
         self.assertIn("Deleted", self.platform.tool("topic", "delete", "connect-offsets"))
 
     def test_the_commands_of_the_manual(self) -> None:
-        page = (Path(__file__).parents[2] / "docs/tools.md").read_text(encoding="utf-8")
+        page = (DOCS / "tools.md").read_text(encoding="utf-8")
         script = page.split("## Short commands")[1].split("```sh\n")[1].split("```")[0]
         alias = f'highwater() {{ "{BINARY}" "$@" -b {self.platform.bootstrap}; }}\n'
         done = subprocess.run(["bash", "-ec", alias + script], capture_output=True, text=True, timeout=PATIENCE)

@@ -4,9 +4,9 @@ import os
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
-
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY, built_program
+from tests.harness.waiting import PATIENCE
 
 ROUND_ROBIN = "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner"
 
@@ -72,7 +72,7 @@ class ProducerSettings(NodeTest):
 
 class Library(NodeTest):
     def test_two_threads_produce_with_little_memory_and_oversized_batches(self) -> None:
-        program = os.path.join(os.path.dirname(BINARY), "library_round_trip")
+        program = built_program("library_round_trip")
         done = subprocess.run([program, f"127.0.0.1:{self.dev().port}"], capture_output=True, text=True, timeout=PATIENCE)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The program under the names of Apache Kafka's scripts: flags, messages and exit statuses are the scripts'."""
 
 import os
@@ -8,8 +7,9 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
 FOLDER = os.path.dirname(BINARY)
 NODE_ID = 1_000_000 + os.getpid()  # of nobody else on this machine

@@ -8,9 +8,9 @@ import select
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
 
 class ShortVerbs(NodeTest):

@@ -7,14 +7,14 @@ import signal
 import unittest
 from contextlib import closing
 
-from harness import BINARY, STARTED, NodeTest, run
-
-import damage
-from clusters import Cluster, placement_of
-from faulty_disk import FaultyDisk
-from kafka_wire import Connection, record_batch
-from node import BOTH
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import STARTED, NodeTest, run
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
 CORRUPT_MESSAGE, STORAGE_ERROR = 2, 56
 BATCH = record_batch([b"x" * 600])

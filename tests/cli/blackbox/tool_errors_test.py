@@ -9,8 +9,9 @@ import subprocess
 import termios
 import unittest
 
-from harness import BINARY, NodeTest
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
 
 def tool(name: str) -> str:

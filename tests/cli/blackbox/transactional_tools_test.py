@@ -5,11 +5,11 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest
-
-from group_client import Speaker
-from txn_client import Producer, read
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.txn_client import Producer, read
 
 
 def tool(name: str) -> str:

@@ -1,14 +1,14 @@
 """Rights and transactions: a node starts again on its directories, Apache's with an authorizer, and the command lines of
-right_lines.py look at ACLs and at transactions that nobody ends."""
+acl_lines.py look at ACLs and at transactions that nobody ends."""
 
 import struct
 from typing import Any
 
-import right_lines
-from group_client import Speaker
-from kafka_wire import Connection, crc32c, record_batch, string
-from tool_lines import lines_of
-from waiting import PATIENCE, until
+from tests.cli.interop import acl_lines
+from tests.cli.interop.tool_lines import lines_of
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch, string
 
 PRODUCE, FIND_COORDINATOR, INIT_PRODUCER, ADD_PARTITIONS = 0, 10, 22, 24
 # Else no transaction could hang.
@@ -76,7 +76,7 @@ def play(side: Any) -> None:
             raise RuntimeError(f"creating paid was answered with {error}")
     side.settle()
     side.begin_rights()
-    side.run(lines_of(right_lines.ACLS if side.is_apache else right_lines.MISSING))
-    side.run(lines_of(right_lines.NO_TRANSACTION))
+    side.run(lines_of(acl_lines.ACLS if side.is_apache else acl_lines.MISSING))
+    side.run(lines_of(acl_lines.NO_TRANSACTION))
     open_transactions(side)
-    side.run(lines_of(right_lines.OPEN_TRANSACTIONS))
+    side.run(lines_of(acl_lines.OPEN_TRANSACTIONS))

@@ -2,11 +2,11 @@
 
 from typing import Any
 
-import group_lines
-from group_client import ClassicMember, ConsumerMember, Speaker, commit, gather, settle
-from kafka_wire import Connection, record_batch
-from tool_lines import lines_of
-from waiting import PATIENCE, until
+from tests.cli.interop import group_lines
+from tests.cli.interop.tool_lines import lines_of
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import ClassicMember, ConsumerMember, Speaker, commit, gather, settle
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
 BASE_TIME = 1_600_000_000_000
 RECORDS = {("orders", 0): 5, ("orders", 1): 3, ("orders", 2): 0, ("bills", 0): 4}

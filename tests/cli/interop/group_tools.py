@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Apache's kafka-consumer-groups and kafka-groups alone, which tools.py runs behind the other tools.
 
 group_tools.py --binary PATH --jars DIR --classes DIR [--against apache] [--show]. `--against apache` holds two nodes of
@@ -12,12 +11,7 @@ import tempfile
 import time
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import group_lines  # noqa: E402
-import group_scene  # noqa: E402
-import tools  # noqa: E402
+from tests.cli.interop import group_lines, group_scenario, tools
 
 
 def run_alone(options: argparse.Namespace, folder: str) -> int:
@@ -32,7 +26,7 @@ def run_alone(options: argparse.Namespace, folder: str) -> int:
 
         def work(side: Any) -> None:
             side.start()
-            group_scene.play(side)
+            group_scenario.play(side)
 
         tools.at_once(sides, work)
     finally:

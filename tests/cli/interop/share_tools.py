@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The tools of share groups and streams groups: Apache's at Apache's node beside ours at ours.
 
 share_tools.py --binary PATH --jars DIR --classes DIR [--against apache]. `--against apache` runs our tools at a second
@@ -10,15 +9,12 @@ import sys
 import tempfile
 from contextlib import closing
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import idle_members  # noqa: E402
-import tools  # noqa: E402
-from group_client import ClassicMember, Speaker, commit, gather  # noqa: E402
-from kafka_wire import Connection, leader_of, record_batch  # noqa: E402
-from tool_lines import lines_of  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.cli.interop import tools
+from tests.cli.interop.tool_lines import lines_of
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import idle_members
+from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
+from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
 
 SHARE = "kafka-share-groups --bootstrap-server {b}"
 STREAMS = "kafka-streams-groups --bootstrap-server {b}"

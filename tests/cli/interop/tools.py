@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Apache's own tools and ours, against Apache's node and ours: stdout, stderr and exit status of every line of tool_lines.py
 must be those of Apache's tools at Apache's node.
 
@@ -23,24 +22,24 @@ import tempfile
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-import group_lines  # noqa: E402
-import group_scene  # noqa: E402
-import help_lines  # noqa: E402
-import right_lines  # noqa: E402
-import right_scene  # noqa: E402
-import tool_lines  # noqa: E402
-import tool_misuse  # noqa: E402
-import tool_records  # noqa: E402
-import tool_wanted  # noqa: E402
-from tool_lines import lines_of  # noqa: E402
-from tool_normal import normal  # noqa: E402
-from kafka_wire import Connection, crc32c, leader_of, record_batch, settle  # noqa: E402
-from node import SINGLE_NODE, Node, write_config  # noqa: E402
-from servers import Apache, free_port  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.cli.interop import (
+    acl_lines,
+    acl_scenario,
+    group_lines,
+    group_scenario,
+    help_lines,
+    tool_differences,
+    tool_lines,
+    tool_misuse,
+    tool_records,
+)
+from tests.cli.interop.tool_lines import lines_of
+from tests.cli.interop.tool_normalization import normal
+from tests.harness.node import SINGLE_NODE, Node, write_config
+from tests.harness.paths import APACHE
+from tests.harness.servers import Apache, free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, crc32c, leader_of, record_batch, settle
 
 CLUSTER_ID = "dG9vbHMtb2YtQXBhY2hlLQ"
 # No retention: the records are of 2020, so that times in answers say who wrote them.
@@ -60,7 +59,7 @@ class Runner:
     """Tools of java/Tools.java: one line in, one answer out."""
 
     def __init__(self, jars, classes):
-        log4j = os.path.join(os.path.dirname(HERE), "support", "apache", "tools-log4j2.yaml")
+        log4j = APACHE / "tools-log4j2.yaml"
         self.process = subprocess.Popen(
             ["java", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow",
              "--add-opens=java.base/java.lang=ALL-UNNAMED",
@@ -134,7 +133,7 @@ class Side:
         self.names = {self.data: "DATA", self.folder: "FOLDER", self.files: "FILES", str(self.port): "PORT",
                       str(self.controller_port): "CPORT", str(nobody): "NOBODY"}
         self.answers = []  # (line, what came), in order
-        self.rights = []  # the same of right_scene.py
+        self.rights = []  # the same of acl_scenario.py
         self.kept_in = self.answers
         self.storage_ends = []
         self.kept = None  # the file that keeps the answers
@@ -354,12 +353,12 @@ def play(side, scenes):
         side.write_records()
         side.run(lines_of(tool_lines.OFFSETS))
         side.run(lines_of(tool_lines.CLUSTER))
-        group_scene.play(side)
+        group_scenario.play(side)
     if "records" in scenes:
         side.run(lines_of(help_lines.HELP))
         side.run(lines_of(tool_misuse.MISUSE))
         side.run(lines_of(tool_misuse.UNREACHABLE))
-        side.run(lines_of(right_lines.MISUSE))
+        side.run(lines_of(acl_lines.MISUSE))
         if not side.own:  # failed tools leave their clients running, which would log into the output of later tools
             side.runner.close()
             side.runner = Runner(side.options.jars, side.options.classes)
@@ -373,12 +372,12 @@ def play(side, scenes):
     elif "rights" in scenes:
         side.server.stop()
     if "rights" in scenes:
-        right_scene.play(side)
+        acl_scenario.play(side)
         if side.own and "cluster" in scenes:
             side.compare_formatters()
         side.server.stop()
         if side.own:
-            side.compare_decoders(right_lines.DECODED)
+            side.compare_decoders(acl_lines.DECODED)
     if side.own and side.server.process.poll() is not None:  # files of a running node are locked
         side.compare_shells()
     if side.kept:
@@ -392,11 +391,11 @@ def compare(theirs, ours, own, out):
         if left == right:
             continue
         if own:
-            reason, left, right = tool_wanted.without_own_words(line, left, right)
+            reason, left, right = tool_differences.without_own_words(line, left, right)
             if left == right:
                 excepted[reason] = excepted.get(reason, 0) + 1
                 continue
-        reason, left, right = tool_wanted.without_wanted(line, left, right)
+        reason, left, right = tool_differences.without_wanted(line, left, right)
         if left == right:
             excepted[reason] = excepted.get(reason, 0) + 1
             continue
@@ -441,7 +440,7 @@ def run(binary, jars, classes, folder, out, scenes=SCENES, names=SIDES, kept=Non
     options = argparse.Namespace(binary=binary, jars=jars, classes=classes)
     files = os.path.join(folder, "files")
     os.makedirs(files)
-    write_files(files, tool_lines.FILES | group_lines.FILES | right_lines.FILES)
+    write_files(files, tool_lines.FILES | group_lines.FILES | acl_lines.FILES)
     reference = Recorded(kept) if kept and os.path.exists(kept) else None
     sides = []
     try:

@@ -7,16 +7,14 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.paths import BUILD, ROOT
+from tests.harness.servers import Process
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.txn_client import read
 
-from group_client import Speaker
-from servers import Process
-from txn_client import read
-from waiting import PATIENCE, until
-
-TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 COMPILER = shutil.which("c++") or "clang++-19"
-BUILD = os.environ.get("HIGHWATER_BUILD", "build/release")
 
 
 def made(*command: str) -> None:
@@ -32,9 +30,9 @@ class ClientLibrary(NodeTest):
     def setUpClass(cls) -> None:
         cls.place = tempfile.mkdtemp(prefix="highwater_client_")
         cls.addClassCleanup(shutil.rmtree, cls.place, True)
-        made("cmake", "--install", BUILD, "--component", "client", "--prefix", f"{cls.place}/installed")
+        made("cmake", "--install", str(BUILD), "--component", "client", "--prefix", f"{cls.place}/installed")
         # As somebody else builds: with the system's compiler, and none of our flags.
-        made("cmake", "-S", os.path.join(TREE, "examples"), "-B", f"{cls.place}/built", f"-DCMAKE_PREFIX_PATH={cls.place}/installed",
+        made("cmake", "-S", f"{ROOT}/examples", "-B", f"{cls.place}/built", f"-DCMAKE_PREFIX_PATH={cls.place}/installed",
              f"-DCMAKE_CXX_COMPILER={COMPILER}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror")
         made("cmake", "--build", f"{cls.place}/built", "--parallel", "2")
 

@@ -7,14 +7,14 @@ import subprocess
 import time
 import unittest
 
-from harness import BINARY, NodeTest, run
-
-from clusters import Cluster, placement_of, placements_of
-from group_client import DESCRIBE, FETCH, Speaker, commit
-from kafka_wire import Connection, record_batch
-from servers import Process
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster, placement_of, placements_of
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import Process
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import DESCRIBE, FETCH, Speaker, commit
+from tests.harness.wire.kafka_wire import Connection, record_batch
+from tests.harness.wire.txn_client import Producer
 
 PROGRAMS = os.path.dirname(BINARY)
 CONSUMER_GROUP_DESCRIBE = 69
@@ -67,7 +67,7 @@ class OneNode(ConsumingTest):
         self.write(topic, values)
 
     def test_the_library(self):
-        done = subprocess.run([os.path.join(PROGRAMS, "consumer_api")], env={**os.environ, "SERVERS": f"127.0.0.1:{self.port}"},
+        done = subprocess.run([built_program("consumer_api")], env={**os.environ, "SERVERS": f"127.0.0.1:{self.port}"},
                               capture_output=True, text=True, timeout=3 * PATIENCE)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -5,12 +5,12 @@ import subprocess
 import threading
 import unittest
 
-from harness import BINARY, NodeTest
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, built_program
+from tests.harness.waiting import PATIENCE
 
-from node import Node
-from waiting import PATIENCE
-
-PROGRAM = os.path.join(os.path.dirname(BINARY), "runtime_api")
+PROGRAM = built_program("runtime_api")
 RESTARTING = "hundreds of clients*"
 SETTINGS = {
     "inter.broker.listener.name": "SECURE",

@@ -1,21 +1,19 @@
-"""The public share consumer, and the tools of share groups and streams groups. tests/interop/share_tools.py compares the tools
+"""The public share consumer, and the tools of share groups and streams groups. tests/cli/interop/share_tools.py compares the tools
 with Apache's."""
 
 import os
 import re
 import subprocess
 import unittest
-from pathlib import Path
 
-from doc_runner import DocTest
-from harness import run
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.paths import DOCS, built_program
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.idle_members import SETTINGS, ShareMember, StreamsMember
+from tests.harness.wire.kafka_wire import leader_of, record_batch
 
-from group_client import Speaker, commit
-from idle_members import SETTINGS, ShareMember, StreamsMember
-from kafka_wire import leader_of, record_batch
-from waiting import PATIENCE, until
-
-PROGRAMS = os.path.join(os.environ.get("HIGHWATER_BUILD", "build/release"), "bin")
 COUNTED = ("--formatter-property", "print.delivery=true")
 
 
@@ -56,12 +54,12 @@ class ShareClients(DocTest):
     def test_the_library(self):
         for group in "implicit", "explicit":
             self.start_at_earliest(group)
-        done = subprocess.run([os.path.join(PROGRAMS, "share_api")], env={**os.environ, "SERVERS": self.servers},
+        done = subprocess.run([built_program("share_api")], env={**os.environ, "SERVERS": self.servers},
                               capture_output=True, text=True, timeout=3 * PATIENCE)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_the_commands_of_the_manual(self):
-        page = (Path(__file__).parents[2] / "docs/tools.md").read_text(encoding="utf-8")
+        page = (DOCS / "tools.md").read_text(encoding="utf-8")
         script = re.search(r"(?s)## Share groups.*?```sh\n(.*?)```", page)[1]
         self.assertIn("Delivery:1\t1\nDelivery:1\t2\nDelivery:1\t3\n", self.shell(script.replace("localhost:9092", self.servers)))
 

@@ -4,10 +4,9 @@ import os
 import subprocess
 import unittest
 
-from harness import BINARY
-from sasl_harness import SaslTest
-
-from waiting import PATIENCE
+from tests.harness.cases.sasl_case import SaslTest
+from tests.harness.paths import built_program
+from tests.harness.waiting import PATIENCE
 
 
 class TopicEvents(SaslTest):
@@ -18,7 +17,7 @@ class TopicEvents(SaslTest):
             "offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
             "group.initial.rebalance.delay.ms": 0, "group.consumer.min.heartbeat.interval.ms": 100,
             "group.consumer.heartbeat.interval.ms": 100})
-        done = subprocess.run([os.path.join(os.path.dirname(BINARY), "topic_events_api")], capture_output=True, text=True,
+        done = subprocess.run([built_program("topic_events_api")], capture_output=True, text=True,
                               env={**os.environ, "SERVERS": f"127.0.0.1:{self.port}"}, timeout=3 * PATIENCE)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -11,18 +11,15 @@ import sys
 import unittest
 from collections import Counter
 
-from harness import BINARY, NodeTest
+from tests.harness import corpus
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import Process
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import FETCH, FIND_COORDINATOR, Speaker
 
-from clusters import Cluster
-from group_client import FETCH, FIND_COORDINATOR, Speaker
-from servers import Process
-from waiting import PATIENCE, until
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-
-import corpus  # noqa: E402
-
-TRANSFER = os.path.join(os.path.dirname(BINARY), "transfer_example")
+TRANSFER = built_program("transfer_example")
 LIMIT = None if "--whole-index" in sys.argv else 2000
 GROUP, PARTITIONS, PARTS, UNSTABLE_OFFSET_COMMIT = "copy", 6, 4, 88
 SETTINGS = {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "min.insync.replicas": "2",

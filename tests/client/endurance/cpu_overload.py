@@ -15,13 +15,11 @@ import time
 from collections import Counter
 from contextlib import ExitStack
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from kafka_wire import Connection  # noqa: E402
-from leader_changes import create_led_by  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from node import BOTH  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.harness.clusters import Cluster
+from tests.harness.leader_changes import create_led_by
+from tests.harness.node import BOTH
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.kafka_wire import Connection
 
 # Ends by itself, even if this script is killed.
 BUSY = "import sys, time\nend = time.monotonic() + float(sys.argv[1])\nwhile time.monotonic() < end: pass"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Our client against three brokers that are killed all the time: `endurance.py --seconds 600 [--seed N]`.
 
 One program writes numbered records, the members of two groups (one of each protocol) read them. Meanwhile brokers and members
@@ -15,11 +14,10 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from clusters import Cluster, placements_of  # noqa: E402
-from servers import Process  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import Process
+from tests.harness.waiting import PATIENCE, until
 
 TOPIC, PARTITIONS, MEMBERS = "lasting", 6, 2
 BROKERS = (1, 2, 3)
@@ -117,8 +115,8 @@ def check(run: Run) -> int:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
-    parser.add_argument("--program", default="build/release/bin/endurance")
+    parser.add_argument("--binary", default=BINARY)
+    parser.add_argument("--program", default=built_program("endurance"))
     parser.add_argument("--seconds", type=int, default=600)
     parser.add_argument("--rate", type=int, default=2000)
     parser.add_argument("--seed", type=int, default=1)

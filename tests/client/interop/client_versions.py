@@ -4,11 +4,11 @@ import contextlib
 import os
 import subprocess
 
-import old_broker
-from node import Node
-from waiting import PATIENCE, until
+from tests.broker.interop import old_broker
+from tests.harness.node import Node
+from tests.harness.paths import FIXTURES
+from tests.harness.waiting import PATIENCE, until
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 RELEASES = ("2.8", "3.8", "4.3")
 
 
@@ -22,7 +22,7 @@ def broker(release, binary, apache, folder):
             node.format()
             running.callback(node.start("apache").kill)
         else:
-            node = old_broker.OldBroker(old_broker.jars(HERE, "old" if release == "2.8" else release), folder)
+            node = old_broker.OldBroker(old_broker.jars("old" if release == "2.8" else release), folder)
             running.callback(node.stop, "killed")
         yield f"127.0.0.1:{node.port}"
 
@@ -78,7 +78,7 @@ def use_client(binary, servers):
 
 
 def run(binary, apache, folder, log):
-    with open(os.path.join(HERE, "..", "fixtures", "java_error_classes.txt"), "rb") as fixture:
+    with open(FIXTURES / "java_error_classes.txt", "rb") as fixture:
         expect("the error classes of the Java client", apache.run("ErrorClasses").stdout, fixture.read())
     for release in RELEASES:
         own = os.path.join(folder, release)

@@ -3,18 +3,14 @@ must give the same result under both leaders; with the sticky ones, a third memb
 
 import contextlib
 import os
-import sys
 from typing import TextIO
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
-
-from group_client import DESCRIBE, Speaker  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache, Process  # noqa: E402
-from shared_group import assigned  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.client.interop.shared_group import assigned
+from tests.harness.node import Node
+from tests.harness.servers import Apache, Process
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import DESCRIBE, Speaker
+from tests.harness.wire.kafka_wire import Connection
 
 TOPIC, PARTITIONS = "shared", 12
 ASSIGNORS = ("RangeAssignor", "RoundRobinAssignor", "StickyAssignor", "CooperativeStickyAssignor")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Real input, shared by one group of three languages: the machine's package index in a topic of 12 partitions, read by a
 Python client, Java's console consumer and kcat.
 
@@ -20,16 +19,13 @@ import threading
 import time
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "clients"), os.path.join(os.path.dirname(HERE), "support")]
-
-import catalogue  # noqa: E402
-import corpus as corpora  # noqa: E402
-from group_client import DESCRIBE, FETCH, NO_ERROR, Speaker  # noqa: E402
-from kafka_wire import Connection, leader_of  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.broker.interop.clients import catalogue
+from tests.harness import corpus as corpora
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import DESCRIBE, FETCH, NO_ERROR, Speaker
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
 TOPIC, GROUP, PARTITIONS = "packages", "readers", 12
 FIELD_END, RECORD_END = b"\x1f", b"\x1e"
@@ -168,8 +164,8 @@ class Sharing:
 
     def python(self, count: int) -> Reader:
         client = next(client for client in catalogue.CLIENTS if client.name == "kafka_python")
-        program, main = catalogue.build(client)
-        return self.read("python", [program, os.path.join(os.path.dirname(main), "reader.py"), self.bootstrap, GROUP, TOPIC, str(count)])
+        reader = [catalogue.build(client)[0], "-B", "-m", "tests.broker.interop.clients.kafka_python.reader"]
+        return self.read("python", [*reader, self.bootstrap, GROUP, TOPIC, str(count)])
 
     def java(self) -> Reader:
         words = ["--bootstrap-server", self.bootstrap, "--group", GROUP, "--topic", TOPIC, "--from-beginning"]

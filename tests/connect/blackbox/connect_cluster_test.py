@@ -7,14 +7,26 @@ import subprocess
 import threading
 import unittest
 
-from harness import BINARY
-
-from connect_api import (SINK, SOURCE, append, cluster_settings, consume, create, lines_in, path_of, produce, status, wait_for_records,
-                         wait_for_states, wait_for_task)
-from connector_mocks import Mock, http_sink
-from servers import free_port
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import (
+    SINK,
+    SOURCE,
+    append,
+    cluster_settings,
+    consume,
+    create,
+    lines_in,
+    path_of,
+    produce,
+    status,
+    wait_for_records,
+    wait_for_states,
+    wait_for_task,
+)
+from tests.harness.connect.connector_mocks import Mock, http_sink
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 def worker_id(worker):

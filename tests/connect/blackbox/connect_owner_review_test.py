@@ -2,12 +2,11 @@
 
 import unittest
 
-from harness import BINARY
-
-from connect_api import cluster_settings, create, wait_for_states
-from relay import Relay
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import cluster_settings, create, wait_for_states
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class Review(unittest.TestCase):

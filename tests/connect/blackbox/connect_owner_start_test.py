@@ -2,11 +2,10 @@
 
 import unittest
 
-from harness import BINARY
-
-from connect_api import cluster_settings, create, lines_in, offsets, wait_for_lines, wait_for_states
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import cluster_settings, create, lines_in, offsets, wait_for_lines, wait_for_states
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class Start(unittest.TestCase):

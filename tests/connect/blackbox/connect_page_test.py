@@ -4,14 +4,10 @@ import os
 import re
 import subprocess
 import unittest
-from pathlib import Path
 
-from harness import BINARY
-from page_runner import PageTest, commands_of
-
-from services import Platform
-
-TREE = Path(__file__).parents[2]
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.services import Platform
 
 
 class Page(PageTest):
@@ -24,8 +20,8 @@ class Page(PageTest):
         self.assertIn("Connector read-lines not found", output)
 
     def test_the_example_connector_compiles(self):
-        source = re.search(r"(?s)```cpp\n(.*?)```", (TREE / "src/services/connectors/README.md").read_text())[1]
-        done = subprocess.run(["clang++-19", "-std=c++23", "-fsyntax-only", f"-I{TREE}/src", f"-I{TREE}/include", "-xc++", "-"],
+        source = re.search(r"(?s)```cpp\n(.*?)```", (ROOT / "src/connect/connectors/README.md").read_text())[1]
+        done = subprocess.run(["clang++-19", "-std=c++23", "-fsyntax-only", f"-I{ROOT}/src", f"-I{ROOT}/include", "-xc++", "-"],
                               input=source, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
 
@@ -34,7 +30,7 @@ class Samples(unittest.TestCase):
     def test_the_sample_files_start_a_worker(self):
         with Platform(BINARY) as platform:
             for name in ("connect", "connect-standalone"):
-                settings = dict(re.findall(r"(?m)^([^#=\n]+)=(.*)", (TREE / f"packaging/{name}.properties").read_text()))
+                settings = dict(re.findall(r"(?m)^([^#=\n]+)=(.*)", (ROOT / f"packaging/{name}.properties").read_text()))
                 del settings["listeners"], settings["bootstrap.servers"]
                 if "offset.storage.file.filename" in settings:
                     settings["offset.storage.file.filename"] = os.path.join(platform.folder, "offsets")

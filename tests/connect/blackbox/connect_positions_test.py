@@ -4,12 +4,24 @@ import json
 import os
 import unittest
 
-from harness import BINARY
-
-from connect_api import SINK, SOURCE, append, cluster_settings, consume, lines_in, offsets, path_of, produce, status, wait_for_states, wait_for_task
-from connector_lab import Lab
-from connector_mocks import Bucket, FileSystem, Mock, data_files, elasticsearch, hdfs, numbered, s3
-from services import Platform
+from tests.harness.connect.connect_api import (
+    SINK,
+    SOURCE,
+    append,
+    cluster_settings,
+    consume,
+    lines_in,
+    offsets,
+    path_of,
+    produce,
+    status,
+    wait_for_states,
+    wait_for_task,
+)
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_mocks import Bucket, FileSystem, Mock, data_files, elasticsearch, hdfs, numbered, s3
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 TOLERANCE = "highwater.missing.records.tolerance"
 LATEST = {"consumer.override.auto.offset.reset": "latest"}

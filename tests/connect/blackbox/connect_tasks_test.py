@@ -6,13 +6,24 @@ import os
 import re
 import unittest
 
-from harness import BINARY
-
-from connect_api import SINK, SOURCE, append, cluster_settings, consume, lines_in, offsets, path_of, produce, status, wait_for_task
-from connector_lab import Lab
-from connector_mocks import Mock, http_sink, numbered, s3
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import (
+    SINK,
+    SOURCE,
+    append,
+    cluster_settings,
+    consume,
+    lines_in,
+    offsets,
+    path_of,
+    produce,
+    status,
+    wait_for_task,
+)
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_mocks import Mock, http_sink, numbered, s3
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": "0"}
 AVRO = "io.confluent.connect.avro.AvroConverter"

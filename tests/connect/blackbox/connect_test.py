@@ -7,13 +7,29 @@ import resource
 import shutil
 import unittest
 
-from harness import BINARY
-
-from connect_api import (JSON, SINK, SOURCE, STRING, append, cluster_settings, consume, create, lines_in, offsets, path_of, produce, status,
-                         wait_for_lines, wait_for_records, wait_for_states, wait_for_task)
-from servers import free_port
-from services import Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import (
+    JSON,
+    SINK,
+    SOURCE,
+    STRING,
+    append,
+    cluster_settings,
+    consume,
+    create,
+    lines_in,
+    offsets,
+    path_of,
+    produce,
+    status,
+    wait_for_lines,
+    wait_for_records,
+    wait_for_states,
+    wait_for_task,
+)
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": "0"}
 PLAIN_JSON = {"value.converter": JSON, "value.converter.schemas.enable": "false"}

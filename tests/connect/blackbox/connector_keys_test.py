@@ -4,14 +4,13 @@ import json
 import threading
 import unittest
 
-from harness import BINARY
-
-from connect_api import JSON, STRING
-from connector_lab import Lab, with_schema, worker_settings
-from connector_mocks import Bucket, FileSystem, Index, Mock, elasticsearch, hdfs, http_sink, numbered, s3
-from postgres import PROGRAMS, Postgres
-from services import Platform
-from waiting import PATIENCE
+from tests.harness.connect.connect_api import JSON, STRING
+from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_mocks import Bucket, FileSystem, Index, Mock, elasticsearch, hdfs, http_sink, numbered, s3
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 STRICT = {"errors.tolerance": "none"}
 

@@ -6,15 +6,14 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY
-from page_runner import commands_of
-
-from connect_api import wait_for_states
-from connector_lab import Lab, worker_settings
-from mysql import MARIADB, MySql
-from postgres import CLIENT, PASSWORD, PROGRAMS, Postgres
-from services import Platform
-from waiting import PATIENCE
+from tests.harness.cases.page_runner import commands_of
+from tests.harness.connect.connect_api import wait_for_states
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.mysql import MARIADB, MySql
+from tests.harness.databases.postgres import CLIENT, PASSWORD, PROGRAMS, Postgres
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 KAFKA = "org.apache.kafka.connect.transforms."
 SIGNALS = "CREATE TABLE signals (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048))"
@@ -70,7 +69,7 @@ class Verify(unittest.TestCase):
         self.postgres.run("UPDATE orders_copy SET amount = 0, note = upper(note) WHERE id = 7; UPDATE orders_copy SET id = 2000 WHERE id = 8")
         find, repair = (subprocess.run(["bash", "-c", line], capture_output=True, text=True, env=self.environment, timeout=PATIENCE)
                         for line in commands_of("connector-verify.md").split("\n") if line.startswith("highwater"))
-        with open(os.path.join(os.path.dirname(__file__), "../../docs/connector-verify.md"), encoding="utf-8") as page:
+        with open(DOCS / "connector-verify.md", encoding="utf-8") as page:
             self.assertIn(f"```text\n{find.stdout}```", page.read())
         self.assertEqual((find.returncode, repair.returncode, repair.stdout.count("(repaired)")), (1, 0, 3), repair.stdout + repair.stderr)
         self.assertEqual(self.postgres.rows("TABLE orders_copy ORDER BY id"), self.postgres.rows("TABLE orders ORDER BY id"))

@@ -4,10 +4,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-
-from connector_lab import PLAIN, Lab, with_schema, worker_settings
-from services import Platform
+from tests.harness.connect.connector_lab import PLAIN, Lab, with_schema, worker_settings
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 STRICT = {"errors.tolerance": "none"}
 

@@ -1,19 +1,28 @@
-"""The Elasticsearch, HTTP, S3 and HDFS sinks against servers that inject errors. tests/interop/connect has the real servers."""
+"""The Elasticsearch, HTTP, S3 and HDFS sinks against servers that inject errors. tests/connect/interop has the real servers."""
 
 import json
 import re
 import unittest
-from pathlib import Path
 
-from harness import BINARY
-
-from connect_api import offsets, path_of, wait_for_states
-from connector_lab import Lab, worker_settings
-from connector_mocks import (Bucket, FileSystem, Index, Mock, data_files, elasticsearch, hdfs, hdfs_error, http_sink, losing_response, numbered, s3,
-                             s3_error)
-from services import Platform
-
-TREE = Path(__file__).parents[2]
+from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_mocks import (
+    Bucket,
+    FileSystem,
+    Index,
+    Mock,
+    data_files,
+    elasticsearch,
+    hdfs,
+    hdfs_error,
+    http_sink,
+    losing_response,
+    numbered,
+    s3,
+    s3_error,
+)
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.services import Platform
 
 
 class Sinks(unittest.TestCase):
@@ -44,7 +53,7 @@ class Sinks(unittest.TestCase):
             self.assertEqual(list(self.lab.errors(config | {"topics": "t", key: value})), [key])
 
     def test_the_documented_connectors_are_valid(self):
-        pages = "".join(page.read_text(encoding="utf-8") for page in TREE.glob("docs/connectors*.md"))
+        pages = "".join(page.read_text(encoding="utf-8") for page in ROOT.glob("docs/connectors*.md"))
         examples = re.findall(r"```json\n(.*?)```", pages, re.DOTALL)
         self.assertGreaterEqual(len(examples), 6)
         for example in examples:

@@ -1,4 +1,4 @@
-"""The Iceberg sink's keys, login and errors, against a catalog and a bucket that inject errors. tests/interop/connect has the real ones."""
+"""The Iceberg sink's keys, login and errors, against a catalog and a bucket that inject errors. tests/connect/interop has the real ones."""
 
 import base64
 import json
@@ -7,15 +7,13 @@ import ssl
 import time
 import unittest
 import urllib.parse
-from pathlib import Path
 
-from harness import BINARY
-
-from certificates import Authority
-from connect_api import offsets, path_of, wait_for_states
-from connector_lab import PLAIN, Lab, worker_settings
-from connector_mocks import Bucket, Mock, numbered, s3_error
-from services import Platform
+from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
+from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_mocks import Bucket, Mock, numbered, s3_error
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.security.certificates import Authority
+from tests.harness.services import Platform
 
 KEYS = {"iceberg.catalog.s3.access-key-id": "own", "iceberg.catalog.s3.secret-access-key": "hunter2"}
 COMMIT = r"POST .*/tables/t$"
@@ -75,7 +73,7 @@ class Iceberg(unittest.TestCase):
         self.assertEqual(table.rows, count)
 
     def test_unsupported_keys_and_bad_values_are_refused_by_name(self):
-        page = (Path(__file__).parents[2] / "docs/iceberg.md").read_text(encoding="utf-8")
+        page = (DOCS / "iceberg.md").read_text(encoding="utf-8")
         self.assertEqual(self.lab.errors(json.loads(re.search(r'(?s)(\{"name".*?)\nEOF', page)[1])["config"]), {})
         config = sink(self.mock((200, "")).url) | {"topics": "t"}
         for key, value in {"iceberg.catalog.type": "hive", "iceberg.catalog.catalog-impl": "org.apache.iceberg.aws.glue.GlueCatalog",

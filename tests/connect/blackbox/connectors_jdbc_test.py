@@ -4,15 +4,14 @@ import json
 import subprocess
 import unittest
 
-from harness import BINARY
-
-from connect_api import offsets, wait_for_states
-from connector_lab import Lab, with_schema, worker_settings
-from pgbouncer import PGBOUNCER, PgBouncer
-from postgres import CLIENT, PASSWORD, PROGRAMS, USER, Postgres
-from postgres_capture import Copy
-from services import Platform
-from waiting import PATIENCE
+from tests.connect.support.postgres_capture import Copy
+from tests.harness.connect.connect_api import offsets, wait_for_states
+from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.databases.pgbouncer import PGBOUNCER, PgBouncer
+from tests.harness.databases.postgres import CLIENT, PASSWORD, PROGRAMS, USER, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 PLACEHOLDER = "__debezium_unavailable_value"
 SESSION_STATE = """SELECT name FROM pg_prepared_statements UNION ALL SELECT locktype FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()

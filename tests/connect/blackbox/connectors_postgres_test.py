@@ -3,11 +3,10 @@
 import json
 import unittest
 
-from harness import BINARY
-
-from connector_lab import Lab, with_schema, worker_settings
-from postgres import PASSWORD, PROGRAMS, Postgres
-from services import Platform
+from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 SHORT = {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false", "value.converter": "JsonConverter",
          "value.converter.schemas.enable": "false", "errors.retry.delay.max.ms": 100, "status.update.interval.ms": 100}

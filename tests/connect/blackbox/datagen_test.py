@@ -5,14 +5,13 @@ import re
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-
-from connect_api import cluster_settings, offsets, path_of, wait_for_states
-from connector_lab import PLAIN, Lab
-from services import Platform
+from tests.harness.connect.connect_api import cluster_settings, offsets, path_of, wait_for_states
+from tests.harness.connect.connector_lab import PLAIN, Lab
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Platform
 
 DATAGEN = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "max.interval": 0} | PLAIN
-PAGE = (Path(__file__).parents[2] / "docs/connectors.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "connectors.md").read_text(encoding="utf-8")
 SECTION = PAGE.split("\n## Datagen\n")[1].split("\n## ")[0]
 EXAMPLE, SCHEMA = re.findall(r"(?s)```(?:json|avro)\n(.*?)```", SECTION)
 COUNTER = {"type": "long", "arg.properties": {"iteration": {"start": 0}}}

@@ -1,12 +1,11 @@
-"""A few of the histories that tests/support/history_copies.py runs."""
+"""A few of the histories that tests/connect/support/history_copies.py runs."""
 
 import unittest
 
-from harness import BINARY
-
-from history_copies import check_histories
-from mysql import MARIADB
-from postgres import PROGRAMS
+from tests.connect.support.history_copies import check_histories
+from tests.harness.databases.mysql import MARIADB
+from tests.harness.databases.postgres import PROGRAMS
+from tests.harness.paths import BINARY
 
 
 class Histories(unittest.TestCase):

@@ -6,13 +6,12 @@ import json
 import struct
 import unittest
 
-from harness import BINARY
-
-from connect_api import offsets
-from connector_lab import Lab, with_schema, worker_settings
-from mysql_jdbc import JdbcTest
-from postgres import PROGRAMS, Postgres
-from services import Platform
+from tests.connect.support.mysql_jdbc import JdbcTest
+from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 CONNECT, DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium."
 PLACEHOLDER = "__debezium_unavailable_value"

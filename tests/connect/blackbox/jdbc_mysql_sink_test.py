@@ -7,13 +7,12 @@ import shutil
 import struct
 import unittest
 
-from harness import BINARY
-
-from certificates import RSA, Authority
-from connector_lab import with_schema
-from mysql import MySql
-from mysql_jdbc import JdbcTest
-from postgres import PASSWORD, PROGRAMS, USER, Postgres
+from tests.connect.support.mysql_jdbc import JdbcTest
+from tests.harness.connect.connector_lab import with_schema
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import RSA, Authority
 
 CONNECT, DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium."
 PLACEHOLDER = "__debezium_unavailable_value"

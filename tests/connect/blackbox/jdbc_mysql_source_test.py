@@ -6,11 +6,10 @@ import random
 import subprocess
 import unittest
 
-from harness import BINARY
-
-from connect_api import offsets, wait_for_states
-from mysql_jdbc import JdbcTest
-from postgres import PASSWORD, USER
+from tests.connect.support.mysql_jdbc import JdbcTest
+from tests.harness.connect.connect_api import offsets, wait_for_states
+from tests.harness.databases.postgres import PASSWORD, USER
+from tests.harness.paths import BINARY
 
 
 class Source(JdbcTest):

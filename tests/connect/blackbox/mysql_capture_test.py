@@ -4,15 +4,13 @@ import json
 import re
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from harness import BINARY
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest, numbers
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.postgres import PASSWORD
+from tests.harness.paths import BINARY, DOCS
 
-from mysql import MySql
-from mysql_capture import IS_MARIADB, CaptureTest, numbers
-from postgres import PASSWORD
-
-PAGE = (Path(__file__).parents[2] / "docs/connectors-mysql.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "connectors-mysql.md").read_text(encoding="utf-8")
 
 
 class Capture(CaptureTest):

@@ -1,4 +1,4 @@
-"""Gives the unit tests of src/services/connectors/mysql their servers: a real one with TLS, and two that only greet."""
+"""Gives the unit tests of src/connect/connectors/mysql/client their servers: a real one with TLS, and two that only greet."""
 
 import contextlib
 import os
@@ -9,13 +9,12 @@ import subprocess
 import threading
 import unittest
 
-from harness import BINARY, PATIENCE
+from tests.harness.cases.node_case import PATIENCE
+from tests.harness.databases.mysql import FLAVOR, MARIADB, PASSWORD, MySql
+from tests.harness.databases.postgres import unprivileged_folder
+from tests.harness.paths import built_program
+from tests.harness.security.certificates import Authority
 
-from certificates import Authority
-from mysql import FLAVOR, MARIADB, PASSWORD, MySql
-from postgres import unprivileged_folder
-
-BUILD = os.environ.get("HIGHWATER_BUILD") or os.path.dirname(os.path.dirname(BINARY))
 TLS_CAPABILITY = 0x800
 
 
@@ -61,7 +60,8 @@ class Connection(unittest.TestCase):
         plain, stalling = Greeter(0), Greeter(TLS_CAPABILITY)
         variables = {"FLAVOR": FLAVOR, "PORT": database.port, "PID": database.server.process.pid, "PLAIN_PORT": plain.port, "STALLING_PORT": stalling.port,
                      "CA": authority.certificate, "OTHER_CA": other.certificate, "IDENTITY": authority.issue("/CN=client")}
-        done = subprocess.run([f"{BUILD}/bin/services_connectors_mysql_test", "--test-suite=server"], capture_output=True, text=True, timeout=PATIENCE,
+        done = subprocess.run([built_program("connect_test"), "--module=connect/connectors/mysql/client", "--test-suite=server"],
+                              capture_output=True, text=True, timeout=PATIENCE,
                               env=os.environ | {f"HIGHWATER_MYSQL_{name}": str(value) for name, value in variables.items()})
         plain.close()
         stalling.close()

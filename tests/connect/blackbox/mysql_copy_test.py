@@ -1,11 +1,10 @@
-"""A small run of the copy oracle in tests/support/mysql_copy.py."""
+"""A small run of the copy oracle in tests/connect/support/mysql_copy.py."""
 
 import unittest
 
-from harness import BINARY
-
-from mysql import MARIADB
-from mysql_copy import check_copy
+from tests.connect.support.mysql_copy import check_copy
+from tests.harness.databases.mysql import MARIADB
+from tests.harness.paths import BINARY
 
 
 @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")

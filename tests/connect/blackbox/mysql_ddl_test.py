@@ -1,11 +1,9 @@
-"""The MySQL source's table definitions agree with MariaDB after random DDL. Longer runs and MySQL: tests/support/mysql_ddl.py."""
+"""The MySQL source's table definitions agree with MariaDB after random DDL. Longer runs and MySQL: tests/connect/support/mysql_ddl.py."""
 
 import unittest
 
-import harness  # noqa: F401
-
-from mysql import MARIADB
-from mysql_ddl import compare, start
+from tests.connect.support.mysql_ddl import compare, start
+from tests.harness.databases.mysql import MARIADB
 
 
 @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")

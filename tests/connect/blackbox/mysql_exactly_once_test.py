@@ -3,10 +3,9 @@
 import json
 import unittest
 
-from harness import BINARY
-
-from connect_api import cluster_settings, consume, produce
-from mysql_capture import SETTINGS, CaptureTest, numbers
+from tests.connect.support.mysql_capture import SETTINGS, CaptureTest, numbers
+from tests.harness.connect.connect_api import cluster_settings, consume, produce
+from tests.harness.paths import BINARY
 
 ROWS = 300  # of 10 kB, which makes several batches
 BOUNDARY = {"exactly.once.support": "required", "transaction.boundary": "connector"}

@@ -3,10 +3,9 @@
 import json
 import unittest
 
-from harness import BINARY
-
-from mysql_capture import IS_MARIADB, CaptureTest
-from postgres import PASSWORD
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.harness.databases.postgres import PASSWORD
+from tests.harness.paths import BINARY
 
 ONLY_CAPTURED = {"schema.history.internal.store.only.captured.tables.ddl": "true"}
 TRUNCATES = {"skipped.operations": "none"}

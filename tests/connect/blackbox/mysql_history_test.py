@@ -3,10 +3,9 @@
 import json
 import unittest
 
-from harness import BINARY
-
-from connect_api import produce
-from mysql_capture import CaptureTest
+from tests.connect.support.mysql_capture import CaptureTest
+from tests.harness.connect.connect_api import produce
+from tests.harness.paths import BINARY
 
 ONLY_CAPTURED = {"schema.history.internal.store.only.captured.tables.ddl": "true"}
 

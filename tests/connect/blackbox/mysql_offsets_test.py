@@ -2,10 +2,9 @@
 
 import unittest
 
-from harness import BINARY
-
-from mysql import MySql
-from mysql_capture import IS_MARIADB, CaptureTest, numbers
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest, numbers
+from tests.harness.databases.mysql import MySql
+from tests.harness.paths import BINARY
 
 PRECISE = {"bigint.unsigned.handling.mode": "precise"}
 TOO_LARGE = 2**63  # fails the task without PRECISE

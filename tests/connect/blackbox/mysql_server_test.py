@@ -6,12 +6,11 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY
-
-from certificates import RSA, Authority
-from mysql import MySql
-from mysql_capture import IS_MARIADB, CaptureTest
-from postgres import PASSWORD, USER
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.postgres import PASSWORD, USER
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import RSA, Authority
 
 RESET = "RESET MASTER" if IS_MARIADB else "RESET BINARY LOGS AND GTIDS"
 REPLICA = "SLAVE" if IS_MARIADB else "REPLICA"

@@ -6,13 +6,11 @@ import json
 import re
 import threading
 import unittest
-from pathlib import Path
 
-from harness import BINARY
-
-from mysql import literal
-from mysql_capture import IS_MARIADB, CaptureTest
-from waiting import PATIENCE
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.harness.databases.mysql import literal
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.waiting import PATIENCE
 
 # Key columns: values in the order of the key, which is not that of their bytes or their text.
 KEYS = {
@@ -78,7 +76,7 @@ class Signals(CaptureTest):
         return self.lab.wait("the last insert", read)[0]
 
     def test_the_documented_signal_reads_a_table(self):
-        page = (Path(__file__).parents[2] / "docs/connectors.md").read_text(encoding="utf-8")
+        page = (DOCS / "connectors.md").read_text(encoding="utf-8")
         self.database.sql("CREATE TABLE refunds (id int PRIMARY KEY); INSERT INTO refunds VALUES (1)")
         self.stream("refunds", config={"signal.data.collection": "shop.signals", "snapshot.mode": "no_data"})
         self.database.sql(re.search(r"```sql\n(CREATE TABLE signals.*?)```", page, re.S)[1].strip())

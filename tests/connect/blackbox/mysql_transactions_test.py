@@ -2,10 +2,9 @@
 
 import unittest
 
-from harness import BINARY
-
-from connect_api import cluster_settings
-from mysql_capture import IS_MARIADB, SETTINGS, CaptureTest, numbers
+from tests.connect.support.mysql_capture import IS_MARIADB, SETTINGS, CaptureTest, numbers
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY
 
 # After a change that cannot be rolled back, MariaDB logs the whole transaction and its rollbacks.
 KEEP_IN_LOG = "INSERT INTO untouched VALUES (1)"

@@ -2,9 +2,8 @@
 
 import unittest
 
-from harness import BINARY
-
-from mysql_capture import IS_MARIADB, CaptureTest
+from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.harness.paths import BINARY
 
 UNICODE = ("ucs2", "utf8mb3", "utf8mb4", "utf16", "utf16le", "utf32")
 # Every code of one and two bytes, those of three bytes in EUC, and those of four in GB 18030 up to the second plane.

@@ -3,10 +3,9 @@
 import base64
 import unittest
 
-from harness import BINARY
-
-from postgres import PASSWORD
-from postgres_capture import CaptureTest, large
+from tests.connect.support.postgres_capture import CaptureTest, large
+from tests.harness.databases.postgres import PASSWORD
+from tests.harness.paths import BINARY
 
 PLACEHOLDER = "__debezium_unavailable_value"
 EXISTING = {"publication.autocreate.mode": "disabled"}

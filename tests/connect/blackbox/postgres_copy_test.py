@@ -1,12 +1,11 @@
-"""A small run of the copy oracle in tests/support/postgres_copy.py."""
+"""A small run of the copy oracle in tests/connect/support/postgres_copy.py."""
 
 import unittest
 
-from harness import BINARY
-
-from pgbouncer import PGBOUNCER
-from postgres import PROGRAMS
-from postgres_copy import check_copies
+from tests.connect.support.postgres_copy import check_copies
+from tests.harness.databases.pgbouncer import PGBOUNCER
+from tests.harness.databases.postgres import PROGRAMS
+from tests.harness.paths import BINARY
 
 
 @unittest.skipUnless(PROGRAMS and PGBOUNCER, "needs Debian's postgresql and pgbouncer")

@@ -4,11 +4,10 @@ import contextlib
 import json
 import unittest
 
-from harness import BINARY
-
-from connect_api import JSON, wait_for_states
-from postgres import PASSWORD
-from postgres_capture import CaptureTest, large
+from tests.connect.support.postgres_capture import CaptureTest, large
+from tests.harness.connect.connect_api import JSON, wait_for_states
+from tests.harness.databases.postgres import PASSWORD
+from tests.harness.paths import BINARY
 
 PLACEHOLDER = "__debezium_unavailable_value"
 ACCEPT = "highwater.incomplete.tables"

@@ -7,12 +7,11 @@ import tempfile
 import unittest
 from unittest import mock
 
-from harness import BINARY
-
-from certificates import Authority
-from postgres import PASSWORD, USER, Postgres
-from postgres_capture import CaptureTest, Copy
-from relay import Relay
+from tests.connect.support.postgres_capture import CaptureTest, Copy
+from tests.harness.databases.postgres import PASSWORD, USER, Postgres
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
 
 IMPATIENT = {"highwater.silence.timeout.ms": 1000}
 POSITION = "[0-9A-F]+/[0-9A-F]+"

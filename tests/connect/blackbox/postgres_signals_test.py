@@ -4,11 +4,10 @@ import json
 import subprocess
 import unittest
 
-from harness import BINARY
-
-from postgres import CLIENT, literal
-from postgres_capture import CaptureTest, large
-from waiting import PATIENCE
+from tests.connect.support.postgres_capture import CaptureTest, large
+from tests.harness.databases.postgres import CLIENT, literal
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE
 
 
 class Signals(CaptureTest):

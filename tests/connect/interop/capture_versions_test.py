@@ -1,19 +1,12 @@
 """The capture sources on the releases of MySQL and PostgreSQL whose logs differ from those of the other tests."""
 
-import os
-import sys
 import unittest
 from unittest import mock
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "blackbox"))
-
-from harness import BINARY  # noqa: E402
-
-import mysql  # noqa: E402
-import mysql_capture  # noqa: E402
-import postgres  # noqa: E402
-import postgres_capture  # noqa: E402
-from downloads import installed  # noqa: E402
+from tests.connect.support import mysql_capture, postgres_capture
+from tests.harness.databases import mysql, postgres
+from tests.harness.downloads import installed
+from tests.harness.paths import BINARY
 
 
 class MySql(mysql_capture.CaptureTest):

@@ -2,44 +2,43 @@
 # The connectors against real servers, and beside Debezium. Needs Debian's postgresql, pgbouncer and mariadb-server, Java 17, Maven, micromamba and pip.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-here=tests/interop/connect
 if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && PATH=$PATH:/usr/sbin command -v pgbouncer > /dev/null; then
-  python3 tests/support/postgres_copy.py
+  python3 -m tests.connect.support.postgres_copy
 else
   echo "copy oracle: NOT RUN, PostgreSQL or PgBouncer is missing"
 fi
-if ! { compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && jars=$(tests/support/apache/jars.sh) && python3 $here/downloads.py; }; then
+if ! { compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null && jars=$(tests/harness/apache/jars.sh) && python3 -m tests.harness.downloads; }; then
   echo "connectors: NOT RUN, PostgreSQL is missing or a server could not be downloaded"
   exit 0
 fi
-python3 $here/real_targets_test.py
-python3 $here/minio_access_test.py
-python3 $here/debezium_events.py --jars "$jars"
-python3 $here/package_pipeline.py
-python3 $here/iceberg_test.py
-python3 $here/iceberg_rules_test.py
-python3 $here/iceberg_changes_test.py
-python3 $here/iceberg_minio_test.py
+python3 -m tests.connect.interop.real_targets_test
+python3 -m tests.connect.interop.minio_access_test
+python3 -m tests.connect.interop.debezium_events --jars "$jars"
+python3 -m tests.connect.interop.package_pipeline
+python3 -m tests.connect.interop.iceberg_test
+python3 -m tests.connect.interop.iceberg_rules_test
+python3 -m tests.connect.interop.iceberg_changes_test
+python3 -m tests.connect.interop.iceberg_minio_test
 build_support/build.sh release iceberg_scan_print
-python3 $here/iceberg_scan_test.py
+python3 -m tests.connect.interop.iceberg_scan_test
 if ! PATH=$PATH:/usr/sbin command -v mariadbd > /dev/null; then
   echo "MySQL and MariaDB: NOT RUN, mariadb-server is missing"
   exit 0
 fi
 # `make test` runs these on MariaDB.
-for test in tests/blackbox/{,jdbc_}mysql_*_test.py; do
-  HIGHWATER_MYSQL_FLAVOR=mysql python3 "$test"
+for test in tests/connect/blackbox/{,jdbc_}mysql_*_test.py; do
+  HIGHWATER_MYSQL_FLAVOR=mysql python3 -m "tests.connect.blackbox.$(basename "$test" .py)"
 done
 for flavor in mariadb mysql; do
-  python3 tests/support/mysql_ddl.py --flavor $flavor
-  HIGHWATER_MYSQL_FLAVOR=$flavor python3 tests/support/mysql_copy.py
+  python3 -m tests.connect.support.mysql_ddl --flavor $flavor
+  HIGHWATER_MYSQL_FLAVOR=$flavor python3 -m tests.connect.support.mysql_copy
 done
-python3 $here/capture_versions_test.py
-python3 tests/support/history_copies.py
-python3 $here/mysql_events.py --jars "$jars"
-python3 $here/mysql_handover.py --jars "$jars"
-python3 $here/mysql_pipeline.py
+python3 -m tests.connect.interop.capture_versions_test
+python3 -m tests.connect.support.history_copies
+python3 -m tests.connect.interop.mysql_events --jars "$jars"
+python3 -m tests.connect.interop.mysql_handover --jars "$jars"
+python3 -m tests.connect.interop.mysql_pipeline
 for source in postgres mysql; do
-  python3 $here/verified_pipeline.py --source $source
+  python3 -m tests.connect.interop.verified_pipeline --source $source
 done
-python3 $here/verify_old_copies_test.py
+python3 -m tests.connect.interop.verify_old_copies_test

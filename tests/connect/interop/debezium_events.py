@@ -2,17 +2,14 @@
 
 import argparse
 import json
-import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-import downloads  # noqa: E402
-
-from apache_connect import ApacheWorker  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
-from postgres import Postgres, literal  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness import downloads
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.postgres import Postgres, literal
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 # Type: two values.
 COLUMNS = {
@@ -104,7 +101,7 @@ def differences(ours, theirs, path=""):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", required=True)
     arguments = parser.parse_args()
     # The topic's name is a part of the schemas, so each side has its own broker.

@@ -6,10 +6,22 @@ It runs on the topics of a distributed worker, with and without exactly-once sup
 import os
 import sys
 
-from apache_connect import ApacheWorker
-from connect_api import JSON, SINK, SOURCE, STRING, append, cluster_settings, create, lines_in, offsets, wait_for_lines, wait_for_states
-from services import Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connect_api import (
+    JSON,
+    SINK,
+    SOURCE,
+    STRING,
+    append,
+    cluster_settings,
+    create,
+    lines_in,
+    offsets,
+    wait_for_lines,
+    wait_for_states,
+)
+from tests.harness.services import Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 
 class Pipeline:

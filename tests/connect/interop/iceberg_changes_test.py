@@ -5,18 +5,15 @@ import json
 import os
 import random
 import subprocess
-import sys
 import unittest
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-from connect_api import JSON, path_of, status, wait_for_states  # noqa: E402
-from connector_mocks import losing_response  # noqa: E402
-from iceberg import Spark  # noqa: E402
-from iceberg_lab import IcebergTest  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.connect.support.iceberg_lab import IcebergTest
+from tests.harness.connect.connect_api import JSON, path_of, status, wait_for_states
+from tests.harness.connect.connector_mocks import losing_response
+from tests.harness.connect.iceberg import Spark
+from tests.harness.databases.postgres import Postgres
+from tests.harness.waiting import PATIENCE
 
 UPSERTS = {"iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "false"}
 WITH_SCHEMAS = {"key.converter": JSON, "value.converter.schemas.enable": "true"}

@@ -3,22 +3,17 @@
 import json
 import os
 import subprocess
-import sys
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.normpath(f"{HERE}/../../{folder}") for folder in ("support", "blackbox")]
-os.environ.setdefault("HIGHWATER", "build/release/bin/highwater")
-
-from page_runner import PageTest, commands_of  # noqa: E402
-from targets import Minio  # noqa: E402
-
-from connect_api import JSON  # noqa: E402
-from iceberg import use_readers  # noqa: E402
-from iceberg_lab import IcebergTest  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from relay import Relay  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.connect.support.iceberg_lab import IcebergTest
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.connect.connect_api import JSON
+from tests.harness.connect.iceberg import use_readers
+from tests.harness.databases.postgres import Postgres
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY
+from tests.harness.storage.targets import Minio
+from tests.harness.waiting import PATIENCE
 
 
 def setUpModule():  # noqa: N802
@@ -65,7 +60,7 @@ class Storage(IcebergTest):
 
 class Verify(IcebergTest):
     def verify(self, *options):
-        command = [os.environ["HIGHWATER"], "connector", "verify", self.name, "-o", "json", *options]
+        command = [BINARY, "connector", "verify", self.name, "-o", "json", *options]
         output = subprocess.run(command, stdout=subprocess.PIPE, env=os.environ | {"HIGHWATER_CONNECT_URL": self.lab.worker.url}, timeout=PATIENCE).stdout
         table, = json.loads(output)
         return table["result"], *table["findings"]

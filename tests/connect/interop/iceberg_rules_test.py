@@ -3,26 +3,22 @@
 import datetime
 import decimal
 import json
-import os
 import re
 import subprocess
-import sys
 import unittest
 import urllib.parse
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-import downloads  # noqa: E402
-
-from connect_api import wait_for_states  # noqa: E402
-from connector_lab import with_schema  # noqa: E402
-from iceberg import Spark, use_readers  # noqa: E402
-from iceberg_lab import IcebergTest  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.connect.support.iceberg_lab import IcebergTest
+from tests.harness import downloads
+from tests.harness.connect.connect_api import wait_for_states
+from tests.harness.connect.connector_lab import with_schema
+from tests.harness.connect.iceberg import Spark, use_readers
+from tests.harness.waiting import PATIENCE
 
 use_readers()
-sys.path += [downloads.installed("avro"), downloads.installed("botocore")]
+downloads.make_importable("avro")
+downloads.make_importable("botocore")
 
 import avro.datafile  # noqa: E402
 import avro.io  # noqa: E402

@@ -7,14 +7,12 @@ import logging
 import os
 import random
 import subprocess
-import sys
 import unittest
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-from iceberg import Catalog, use_readers  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.harness.connect.iceberg import Catalog, use_readers
+from tests.harness.paths import built_program
+from tests.harness.waiting import PATIENCE
 
 use_readers()
 
@@ -24,7 +22,7 @@ from pyiceberg.types import DoubleType, LongType, StringType  # noqa: E402
 
 logging.getLogger("pyiceberg").setLevel(logging.ERROR)  # it names each column without statistics
 
-SCAN = os.environ.get("SCAN", "build/release/bin/iceberg_scan_print")
+SCAN = os.environ.get("SCAN", built_program("iceberg_scan_print"))
 EPOCH, MICROSECOND = datetime.datetime(1970, 1, 1), datetime.timedelta(microseconds=1)
 
 

@@ -10,19 +10,17 @@ import random
 import re
 import signal
 import subprocess
-import sys
 import threading
 import unittest
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-from connect_api import path_of, wait_for_states  # noqa: E402
-from connector_mocks import losing_response  # noqa: E402
-from iceberg import use_readers  # noqa: E402
-from iceberg_lab import BINARY, BROKER, IcebergTest  # noqa: E402
-from services import Platform  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.connect.support.iceberg_lab import BROKER, IcebergTest
+from tests.harness.connect.connect_api import path_of, wait_for_states
+from tests.harness.connect.connector_mocks import losing_response
+from tests.harness.connect.iceberg import use_readers
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 use_readers()
 

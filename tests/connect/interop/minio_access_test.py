@@ -4,18 +4,13 @@ import base64
 import json
 import os
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-from targets import Minio  # noqa: E402
-
-from certificates import Authority  # noqa: E402
-from connector_lab import PLAIN, Lab, worker_settings  # noqa: E402
-from services import Platform  # noqa: E402
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
+from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
+from tests.harness.services import Platform
+from tests.harness.storage.targets import Minio
 
 
 class SecureMinio(Minio):

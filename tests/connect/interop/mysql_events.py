@@ -7,16 +7,14 @@ import os
 import re
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-import downloads  # noqa: E402
-
-from apache_connect import ApacheWorker  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
-from debezium_events import differences, parsed  # noqa: E402
-from mysql import MySql  # noqa: E402
-from mysql_workload import CHANGES, TABLES, VARIANTS, setup  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.connect.interop.debezium_events import differences, parsed
+from tests.connect.interop.mysql_workload import CHANGES, TABLES, VARIANTS, setup
+from tests.harness import downloads
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.mysql import MySql
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 CLOCKS = ("ts_ms", "ts_us", "ts_ns")
 # Where Debezium changes data, as docs/formats/connector-types.md lists it: the end of the path, and our value.
@@ -100,7 +98,7 @@ def compare(ours, theirs):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", required=True)
     parser.add_argument("--flavors", default="mysql,mariadb")
     parser.add_argument("--keep", help="a folder for the records of both sides; if it has Debezium's already, Debezium is not run")

@@ -6,18 +6,14 @@ Columns change while each side runs and while neither does, so each needs the de
 import argparse
 import contextlib
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-import downloads  # noqa: E402
-
-from apache_connect import START_SECONDS, ApacheWorker  # noqa: E402
-from connect_api import offsets, wait_for_states  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
-from mysql import MySql  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness import downloads
+from tests.harness.apache.apache_connect import START_SECONDS, ApacheWorker
+from tests.harness.connect.connect_api import offsets, wait_for_states
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.mysql import MySql
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 SERVERS = {"mysql-gtids": ("mysql", True), "mysql-files": ("mysql", False), "mariadb": ("mariadb", True)}
 
@@ -91,7 +87,7 @@ def run(lab, resumed, created):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", required=True)
     arguments = parser.parse_args()
     with contextlib.ExitStack() as stack:

@@ -9,18 +9,14 @@ import argparse
 import collections
 import contextlib
 import itertools
-import os
 import subprocess
-import sys
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), folder) for folder in ("..", "../../support")]
-
-import corpus  # noqa: E402
-from pipeline import LONG, Pipeline  # noqa: E402
-
-from iceberg import Catalog  # noqa: E402
-from mysql import MySql, literal  # noqa: E402
-from postgres import Postgres  # noqa: E402
+from tests.connect.interop.pipeline import LONG, Pipeline
+from tests.harness import corpus
+from tests.harness.connect.iceberg import Catalog
+from tests.harness.databases.mysql import MySql, literal
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
 
 TOPIC, HISTORY = "debian.shop.packages", "debian.package_changes"
 COLUMNS = {"name": "VARCHAR(200) COLLATE utf8mb4_bin PRIMARY KEY", "revision": "INT NOT NULL", "version": "VARCHAR(200)", "section": "VARCHAR(100)",
@@ -108,7 +104,7 @@ class MySqlPipeline(Pipeline):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--rows", type=int, help="use only the first packages")
     parser.add_argument("--flavor", choices=["mysql", "mariadb"], default="mysql")
     parser.add_argument("--gtids", action="store_true", help="for MySQL; MariaDB always has them")

@@ -8,16 +8,12 @@ import argparse
 import collections
 import contextlib
 import json
-import os
-import sys
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), folder) for folder in ("..", "../../support")]
-
-import corpus  # noqa: E402
-from pipeline import LONG, Pipeline  # noqa: E402
-from targets import Hdfs, Minio, Search, avro_records  # noqa: E402
-
-from postgres import Postgres, literal  # noqa: E402
+from tests.connect.interop.pipeline import LONG, Pipeline
+from tests.harness import corpus
+from tests.harness.databases.postgres import Postgres, literal
+from tests.harness.paths import BINARY
+from tests.harness.storage.targets import Hdfs, Minio, Search, avro_records
 
 TOPIC = "debian.public.packages"
 ROWS = "SELECT * FROM {} ORDER BY name"
@@ -107,7 +103,7 @@ class PostgresPipeline(Pipeline):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--rows", type=int, help="use only the first packages")
     parser.add_argument("--targets", default="table,elasticsearch,hdfs,minio")
     with contextlib.ExitStack() as stack:

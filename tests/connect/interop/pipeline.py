@@ -6,9 +6,9 @@ import tempfile
 import time
 from pathlib import Path
 
-from clusters import Cluster
-from connector_lab import Lab, worker_settings
-from services import Platform
+from tests.harness.clusters import Cluster
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.services import Platform
 
 LONG = 600
 

@@ -5,21 +5,18 @@ import decimal
 import gzip
 import json
 import os
-import sys
 import unittest
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-
-from targets import Hdfs, Minio, Search, avro_records, parquet_file  # noqa: E402
-
-from connector_lab import PLAIN, Lab, with_schema, worker_settings  # noqa: E402
-from services import Platform  # noqa: E402
+from tests.harness.connect.connector_lab import PLAIN, Lab, with_schema, worker_settings
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.storage.targets import Hdfs, Minio, Search, avro_records, parquet_file
 
 
 class RealTargets(unittest.TestCase):
     def setUp(self):
-        platform = self.enterContext(Platform(os.environ.get("HIGHWATER", "build/release/bin/highwater")))
+        platform = self.enterContext(Platform(BINARY))
         self.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("real") | {"consumer.session.timeout.ms": 10_000}))
 
     def feed(self, name, config, records):
@@ -137,7 +134,7 @@ class RealTargets(unittest.TestCase):
         path = self.check_files(minio)
         self.assertRegex(minio.read(path, "-I").decode(), '(?i)etag: "[0-9a-f]+-3"')
         # Two connectors of one name act like a task and its successor.
-        with Platform(os.environ.get("HIGHWATER", "build/release/bin/highwater"), bootstrap=self.lab.bootstrap) as platform:
+        with Platform(BINARY, bootstrap=self.lab.bootstrap) as platform:
             rival = Lab(self.lab.bootstrap, platform.start("connect", worker_settings("rival")))
             self.feed("raced", minio.sink("json") | {"flush.size": 3, "rotate.schedule.interval.ms": 300}, [("k", {"n": 0})])
             rival.create_sink("raced", PLAIN | minio.sink("json") | {"flush.size": 5, "consumer.override.group.id": "rival-group"})

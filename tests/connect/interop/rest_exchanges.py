@@ -9,10 +9,10 @@ import os
 import re
 import sys
 
-from apache_connect import ApacheWorker
-from connect_api import JSON, SINK, SOURCE, append, cluster_settings, offsets, produce, wait_for_lines, wait_for_states
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.apache.apache_connect import ApacheWorker
+from tests.harness.connect.connect_api import JSON, SINK, SOURCE, append, cluster_settings, offsets, produce, wait_for_lines, wait_for_states
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 OUR_FIELDS = ("lag", "lag_bytes", "retrying", "last_error", "last_error_ms")
 MASKED_FIELDS = ("version", "commit", "trace", "kafka_cluster_id")

@@ -3,11 +3,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 build_support/build.sh release highwater highwater-services transform_driver
-if jars=$(tests/support/apache/jars.sh); then
+if jars=$(tests/harness/apache/jars.sh); then
   for check in rest_exchanges handover; do
-    PYTHONPATH=tests/support python3 "tests/interop/connect/$check.py" build/release/bin/highwater "$jars"
+    python3 -m "tests.connect.interop.$check" build/release/bin/highwater "$jars"
   done
-  python3 tests/interop/connect/transforms.py --jars "$jars"
+  python3 -m tests.connect.interop.transforms --jars "$jars"
 else
   echo "NOT RUN: the Connect checks that need Apache's jars"
 fi

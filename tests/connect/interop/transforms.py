@@ -10,6 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.harness.paths import built_program
+
 PACKAGE = "org.apache.kafka.connect.transforms."
 TIME = 1_700_000_123_456
 
@@ -113,7 +115,7 @@ def parse(line):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--driver", default="build/release/bin/transform_driver")
+    parser.add_argument("--driver", default=built_program("transform_driver"))
     parser.add_argument("--jars", required=True)
     options = parser.parse_args()
     tests = list(cases())

@@ -11,21 +11,16 @@ import contextlib
 import datetime
 import itertools
 import json
-import os
 import random
 import subprocess
-import sys
 import threading
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), folder) for folder in ("..", "../../support")]
-
-import corpus  # noqa: E402
-from pipeline import LONG, Pipeline  # noqa: E402
-
-import mysql  # noqa: E402
-import postgres  # noqa: E402
-from iceberg import Catalog, Spark  # noqa: E402
-from mysql_client import SqlError  # noqa: E402
+from tests.connect.interop.pipeline import LONG, Pipeline
+from tests.harness import corpus
+from tests.harness.connect.iceberg import Catalog, Spark
+from tests.harness.databases import mysql, postgres
+from tests.harness.databases.mysql_client import SqlError
+from tests.harness.paths import BINARY
 
 LAKE = "debian.packages"
 COLUMNS = {"name": "varchar(200) PRIMARY KEY", "revision": "int NOT NULL", "version": "varchar(200)", "section": "varchar(100)", "priority": "varchar(20)",
@@ -184,7 +179,7 @@ class VerifiedPipeline(Pipeline):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.environ.get("HIGHWATER", "build/release/bin/highwater"))
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--source", choices=["postgres", "mysql"], default="postgres")
     parser.add_argument("--flavor", choices=["mysql", "mariadb"], default="mysql")
     parser.add_argument("--rows", type=int, help="use only the first packages")

@@ -6,19 +6,16 @@ HIGHWATER_FAULTY names the `highwater` of that release, with `highwater-services
 import json
 import os
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
+from tests.harness.connect.connect_api import wait_for_states
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
-from connect_api import wait_for_states  # noqa: E402
-from connector_lab import Lab, worker_settings  # noqa: E402
-from mysql import MySql  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from services import Platform  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 FAULTY = os.environ.get("HIGHWATER_FAULTY")
 SIGNALS = {"signal.enabled.channels": "kafka"}
 

@@ -5,9 +5,10 @@ import random
 import subprocess
 import time
 
-from connector_lab import Lab, worker_settings
-from services import Platform
-from waiting import PATIENCE
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 RETRIES = {"errors.retry.delay.max.ms": 200}
 TOPICS = {"topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1, "topic.creation.default.max.message.bytes": 4_000_000}
@@ -124,7 +125,7 @@ def victims_of(seed, kills, other):
 def main(description, check):
     """check(seed, arguments) returns a summary."""
     parser = argparse.ArgumentParser(description=description)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3, 4])
     parser.add_argument("--kills", type=int, default=12)
     parser.add_argument("--transactions", type=int, default=150, help="before each kill")

@@ -14,14 +14,15 @@ import subprocess
 import sys
 import time
 
-from connect_api import JSON
-from connector_lab import Lab
-from histories import History
-from mysql import DATABASE, MySql
-from mysql_client import SqlError
-from postgres import CLIENT, Postgres
-from services import Platform
-from waiting import PATIENCE
+from tests.connect.support.histories import History
+from tests.harness.connect.connect_api import JSON
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.databases.mysql import DATABASE, MySql
+from tests.harness.databases.mysql_client import SqlError
+from tests.harness.databases.postgres import CLIENT, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 COPY = "copied"
 FIRST_MARKER = 100
@@ -235,7 +236,7 @@ def check_histories(binary, flavor, seeds, together=50, kills=2, steps=8, is_ver
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--servers", nargs="+", default=["postgres", "mariadb", "mysql"], choices=["postgres", "mariadb", "mysql"])
     parser.add_argument("--seeds", type=int, nargs="+", default=range(1, 201))
     parser.add_argument("--verbose", action="store_true", help="print the errors of all tasks, the statements of wrong histories and the worker's log")

@@ -1,18 +1,17 @@
 """A broker, a worker and Apache's REST catalog behind a relay that can inject errors. Each test has its own connector, topic and table."""
 
 import json
-import os
 import subprocess
 import unittest
 
-from connect_api import offsets, path_of, wait_for_states
-from connector_lab import PLAIN, Lab, worker_settings
-from connector_mocks import Mock
-from iceberg import Catalog
-from services import Platform
-from waiting import PATIENCE
+from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
+from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_mocks import Mock
+from tests.harness.connect.iceberg import Catalog
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 PARTITIONS = 3
 BROKER = {"num.partitions": PARTITIONS, "group.min.session.timeout.ms": 1000, "group.initial.rebalance.delay.ms": 0}
 

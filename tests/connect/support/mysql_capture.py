@@ -4,10 +4,10 @@ import json
 import os
 import unittest
 
-from connect_api import JSON, offsets, wait_for_states
-from connector_lab import Lab
-from mysql import FLAVOR, MARIADB, MySql
-from services import Platform
+from tests.harness.connect.connect_api import JSON, offsets, wait_for_states
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.databases.mysql import FLAVOR, MARIADB, MySql
+from tests.harness.services import Platform
 
 SETTINGS = {"key.converter": JSON, "key.converter.schemas.enable": "false", "value.converter": JSON, "value.converter.schemas.enable": "false",
             "offset.flush.interval.ms": 50}

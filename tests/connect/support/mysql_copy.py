@@ -4,10 +4,10 @@ the copy must equal the original. Seeds 1 and 2 resume by position. Seeds 3 and 
 
 import contextlib
 
-from copy_oracle import KEYS, RETRIES, TOPICS, Oracle, Table, main, victims_of
-from mysql import DATABASE, FLAVOR, PASSWORD, USER, MySql, literal
-from mysql_capture import numbers
-from waiting import PATIENCE, until
+from tests.connect.support.copy_oracle import KEYS, RETRIES, TOPICS, Oracle, Table, main, victims_of
+from tests.connect.support.mysql_capture import numbers
+from tests.harness.databases.mysql import DATABASE, FLAVOR, PASSWORD, USER, MySql, literal
+from tests.harness.waiting import PATIENCE, until
 
 COPY, SOURCE = "copied", "origin"
 TEXTS = ["", "it's", "back\\slash\0", "é😀", " both ", "NULL"]

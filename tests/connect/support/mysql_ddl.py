@@ -1,22 +1,21 @@
 """Random DDL on a real MySQL or MariaDB. The catalog of mysql_schema follows what the binlog says, and must then agree with
 information_schema and with the column list of a row event. It must also agree after reading SHOW CREATE TABLE.
 
-    python3 tests/support/mysql_ddl.py --flavor mysql --seeds 20 --statements 500"""
+    python3 -m tests.connect.support.mysql_ddl --flavor mysql --seeds 20 --statements 500"""
 
 import argparse
 import contextlib
 import json
-import os
 import random
 import re
 import struct
 import subprocess
-from pathlib import Path
 
-from mysql import MySql
-from mysql_client import SqlError
+from tests.harness.databases.mysql import MySql
+from tests.harness.databases.mysql_client import SqlError
+from tests.harness.paths import BUILD
 
-DRIVER = Path(os.environ.get("HIGHWATER_BUILD", Path(__file__).resolve().parents[2] / "build/release")) / "bin/mysql_catalog"
+DRIVER = BUILD / "bin/mysql_catalog"
 DATABASES = ("one", "two")
 TABLES = ("t", "u", "`v w`", "two.t", "`two`.`1x`")
 COLUMNS = ("a", "b", "c", "d", "e", "f", "g", "é", "2nd", "comment", "x y")

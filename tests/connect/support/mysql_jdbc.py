@@ -2,10 +2,10 @@
 
 import unittest
 
-from connector_lab import Lab, worker_settings
-from mysql import MARIADB, MySql
-from postgres import PASSWORD
-from services import Platform
+from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.databases.mysql import MARIADB, MySql
+from tests.harness.databases.postgres import PASSWORD
+from tests.harness.services import Platform
 
 
 @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")

@@ -5,11 +5,11 @@ import os
 import subprocess
 import unittest
 
-from connect_api import JSON, offsets
-from connector_lab import Lab
-from postgres import PROGRAMS, Postgres, unprivileged_folder
-from servers import free_port
-from services import Platform
+from tests.harness.connect.connect_api import JSON, offsets
+from tests.harness.connect.connector_lab import Lab
+from tests.harness.databases.postgres import PROGRAMS, Postgres, unprivileged_folder
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
 
 SETTINGS = {"key.converter": JSON, "key.converter.schemas.enable": "false", "value.converter": JSON, "value.converter.schemas.enable": "false",
             "offset.flush.interval.ms": 100}

@@ -4,10 +4,10 @@ value of both copies must have the same text as the original."""
 
 import contextlib
 
-from copy_oracle import RETRIES, TOPICS, Oracle, Table, main, victims_of
-from pgbouncer import PgBouncer
-from postgres import Postgres, literal
-from postgres_values import DECLARATIONS, STRING_VALUES, TEXT_VALUES, VALUES
+from tests.connect.support.copy_oracle import RETRIES, TOPICS, Oracle, Table, main, victims_of
+from tests.connect.support.postgres_values import DECLARATIONS, STRING_VALUES, TEXT_VALUES, VALUES
+from tests.harness.databases.pgbouncer import PgBouncer
+from tests.harness.databases.postgres import Postgres, literal
 
 COPIES = ("direct", "pooled")
 # A schema of the database, the settings of its source, and the values beyond VALUES that those can carry.

@@ -1,12 +1,11 @@
-"""The console below highwater.console.base.path. tests/interop/console/path_views.py has the browser's part."""
+"""The console below highwater.console.base.path. tests/console/interop/path_views.py has the browser's part."""
 
 import re
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-
-from services import Http, Platform, write_properties
+from tests.harness.paths import BINARY
+from tests.harness.services import Http, Platform, write_properties
 
 KEY = "highwater.console.base.path"
 

@@ -9,13 +9,12 @@ import unittest
 from pathlib import Path
 from typing import Any, ClassVar
 
-from harness import BINARY
-
-import rights_matrix
-from clusters import Cluster
-from servers import free_port
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY
+from tests.harness.security import rights_matrix
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 READ_ONLY = "highwater.console.read.only"
 # The routes that are not GET, and still change nothing in the cluster.

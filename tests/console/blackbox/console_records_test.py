@@ -6,17 +6,14 @@ import re
 import struct
 import subprocess
 import unittest
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from harness import BINARY
-
-import group_client
-import txn_client
-from kafka_wire import Connection, leader_of, record_batch
-from services import Platform, Service
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Platform, Service
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
 
 START = 1_700_000_000_000
 LOGICAL_TYPES = {
@@ -261,7 +258,7 @@ class Records(unittest.TestCase):
     def test_the_commands_of_the_manual_run(self) -> None:
         self.create("sales")
         self.create("large-sales")
-        script, = re.findall(r"```sh\n([^`]*)", (Path(__file__).parents[2] / "docs/console-records.md").read_text())
+        script, = re.findall(r"```sh\n([^`]*)", (DOCS / "console-records.md").read_text())
         subprocess.run(["bash", "-ec", script.replace("http://localhost:9021", self.console.url)], check=True, timeout=PATIENCE, stdout=subprocess.DEVNULL)
         self.assertEqual(self.values("large-sales"), ['{"total":250}'])
 

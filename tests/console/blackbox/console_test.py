@@ -1,4 +1,4 @@
-"""The console's API. tests/interop/console drives the pages in a browser."""
+"""The console's API. tests/console/interop drives the pages in a browser."""
 
 import csv
 import gzip
@@ -12,19 +12,15 @@ import subprocess
 import tempfile
 import threading
 import unittest
-from pathlib import Path
 
-from harness import BINARY
-
-import group_client
-import idle_members
-import tiering
-import txn_client
-from clusters import Cluster
-from kafka_wire import Connection, leader_of, record_batch
-from servers import free_port
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.storage import tiering
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, idle_members, txn_client
+from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
 
 
 class Echo(http.server.BaseHTTPRequestHandler):
@@ -110,7 +106,7 @@ class OpenCluster(ConsoleTest):
         self.assertEqual(self.get("/session"), {"user": None, "read_only": False, "services": {"registry": False, "connect": False, "sql": True}})
 
     def test_the_commands_of_the_manual_run(self):
-        script = re.search(r"```sh\n([^`]*)", (Path(__file__).parents[2] / "docs/console.md").read_text())[1]
+        script = re.search(r"```sh\n([^`]*)", (DOCS / "console.md").read_text())[1]
         subprocess.run(["bash", "-ec", script.replace("http://localhost:9021", self.console.url)], check=True, timeout=PATIENCE)
 
     def test_a_topic_is_created_configured_extended_purged_and_deleted(self):

@@ -3,7 +3,6 @@
 import http.client
 import http.server
 import json
-import os
 import shutil
 import tempfile
 import threading
@@ -11,17 +10,15 @@ import time
 import unittest
 import urllib.parse
 
-from harness import BINARY
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, BUILD
+from tests.harness.security.identity_providers import SigningKey, base64url
+from tests.harness.security.openid_provider import Browser, OpenIdProvider
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import jaas
 
-from identity_providers import SigningKey, base64url
-from node import Node
-from openid_provider import Browser, OpenIdProvider
-from sasl_client import jaas
-from servers import free_port
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
-
-BUILD = os.environ.get("HIGHWATER_BUILD") or os.path.dirname(os.path.dirname(BINARY))
 AS_CONSOLE = {"credentials": "console", "allowed.claim": "groups", "allowed.values": "admins,operators"}
 OPERATOR = {"groups": ["staff", "operators"]}
 PROXY = "https://console.example.test"

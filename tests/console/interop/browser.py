@@ -1,15 +1,13 @@
 """A test case with a Chromium page. An exception or a violation of the Content-Security-Policy in the page fails the test."""
 
-import os
 import shutil
 import unittest
 from pathlib import Path
 
 from playwright.sync_api import expect, sync_playwright
 
-from waiting import PATIENCE
+from tests.harness.waiting import PATIENCE
 
-BINARY = os.path.abspath(os.environ.get("HIGHWATER", "build/release/bin/highwater"))
 SCREENSHOTS = "build/console/screenshots"
 DESKTOP, PHONE = {"width": 1360, "height": 860}, {"width": 390, "height": 844}
 LAYOUT_PROBLEMS = Path(__file__).with_name("layout.js").read_text(encoding="utf-8")

@@ -5,13 +5,14 @@ import re
 import unittest
 from pathlib import Path
 
-from browser import BINARY, BrowserTest
 from playwright.sync_api import expect
 
-from connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
-from postgres import PROGRAMS, Postgres
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import BrowserTest
+from tests.harness.connect.connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 MARKUP = "<img src=x onerror=alert(1)> 100%#? 🌊"
 

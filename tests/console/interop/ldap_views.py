@@ -1,11 +1,11 @@
 """The console with users from Debian's slapd: a changed password, and the work of a user who has left."""
 
-from browser import BINARY, BrowserTest, expect
-
-from company import Company, directory_entries
-from connect_api import create
-from schema_registry import ok
-from waiting import PATIENCE, until
+from tests.console.interop.browser import BrowserTest, expect
+from tests.harness.connect.connect_api import create
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok
+from tests.harness.security.ldap_platform import Company, directory_entries
+from tests.harness.waiting import PATIENCE, until
 
 
 class CompanyViews(BrowserTest):

@@ -4,11 +4,12 @@ import json
 import re
 from pathlib import Path
 
-from browser import BINARY, BrowserTest
 from playwright.sync_api import expect
 
-from connect_api import cluster_settings
-from services import Platform
+from tests.console.interop.browser import BrowserTest
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 NAME = "<img src=x onerror=alert(1)>"
 

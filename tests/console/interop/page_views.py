@@ -4,14 +4,14 @@ import json
 import re
 from pathlib import Path
 
-from browser import BINARY, PHONE, BrowserTest
 from playwright.sync_api import expect
 
-import group_client
-import idle_members
-from connect_api import SINK, cluster_settings, create, wait_for_states
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import PHONE, BrowserTest
+from tests.harness.connect.connect_api import SINK, cluster_settings, create, wait_for_states
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, idle_members
 
 LONG = "fulfilment.warehouse-rotterdam.picking-orders"
 STREAMS_GROUP = "order-totals-by-customer-and-region"

@@ -7,12 +7,12 @@ import socket
 import socketserver
 import threading
 
-from browser import BINARY, BrowserTest, expect
-
-from openid_provider import OpenIdProvider
-from schema_registry import ok, register
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import BrowserTest, expect
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, register
+from tests.harness.security.openid_provider import OpenIdProvider
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class Relay(socketserver.BaseRequestHandler):

@@ -5,12 +5,13 @@ import re
 import tempfile
 from typing import Any
 
-from browser import BINARY, PHONE, BrowserTest
 from playwright.sync_api import Route, expect
 
-from clusters import Cluster
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import PHONE, BrowserTest
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 MARKUP = "<img src=x onerror=alert(1)> 100%&x=#"
 SLOW = "LEN(REPLACE(RPAD(value, 2000000, 'y'), 'y', 'z')) = 0"

@@ -4,10 +4,11 @@ import json
 import random
 import urllib.parse
 
-from browser import BINARY, BrowserTest
 from playwright.sync_api import expect
 
-from services import Platform
+from tests.console.interop.browser import BrowserTest
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 
 MARKUP = "<img src=x onerror=alert(1)> 100%/#? 🌊"
 ID, TOTAL = {"name": "id", "type": "long"}, {"name": "total", "type": "double"}

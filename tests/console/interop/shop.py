@@ -9,10 +9,10 @@ import tempfile
 import threading
 import time
 
-from clusters import Cluster
-from servers import free_port
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 TOPICS = {"orders": 6, "payments": 3, "inventory": 3, "shipments": 2, "page-views": 4}
 

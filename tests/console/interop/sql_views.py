@@ -3,11 +3,12 @@
 import itertools
 import re
 
-from browser import BINARY, BrowserTest
 from playwright.sync_api import expect
 
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import BrowserTest
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 MARKUP = '<img src=x onerror=alert(1)>; a,"b"] 🌊'
 

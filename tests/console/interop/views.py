@@ -7,14 +7,15 @@ import tempfile
 import time
 import unittest
 
-from browser import BINARY, BrowserTest
 from playwright.sync_api import expect
-from shop import Shop
 
-import group_client
-from clusters import Cluster
-from services import Platform
-from waiting import PATIENCE, until
+from tests.console.interop.browser import BrowserTest
+from tests.console.interop.shop import Shop
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client
 
 MARKUP = '<img src=x onerror=alert(1)><b id="injected">x</b>'
 

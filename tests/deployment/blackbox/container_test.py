@@ -4,11 +4,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest
-
-from monitoring import ENTRYPOINT, Scrape, container_environment, wait_ready
-from servers import Process, free_port
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.monitoring import ENTRYPOINT, Scrape, container_environment, wait_ready
+from tests.harness.paths import BINARY
+from tests.harness.servers import Process, free_port
+from tests.harness.waiting import PATIENCE
 
 
 class ContainerTest(NodeTest):

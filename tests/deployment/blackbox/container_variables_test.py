@@ -1,14 +1,13 @@
-"""What the container's entry point makes of the variables and volumes of the images that it replaces. tests/container runs the image."""
+"""What the container's entry point makes of the variables and volumes of the images that it replaces. tests/deployment/container runs the image."""
 
 import re
 import subprocess
 import unittest
 from pathlib import Path
 
-from harness import NodeTest
-
-from monitoring import ENTRYPOINT, PACKAGING, container_environment
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.monitoring import ENTRYPOINT, PACKAGING, container_environment
+from tests.harness.waiting import PATIENCE
 
 NODE = {"KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093",
         "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER", "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093"}

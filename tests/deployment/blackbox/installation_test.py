@@ -12,14 +12,11 @@ import tempfile
 import unittest
 from collections.abc import Callable
 
-from harness import BINARY, NodeTest, run
-
-from servers import Process, free_port
-from services import CLIENT_PREFIXES
-from waiting import PATIENCE
-
-TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-BUILD = os.path.dirname(os.path.dirname(BINARY))
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.paths import BINARY, BUILD, ROOT
+from tests.harness.servers import Process, free_port
+from tests.harness.services import CLIENT_PREFIXES
+from tests.harness.waiting import PATIENCE
 
 
 def run_with(text: str, *arguments: str) -> None:
@@ -27,7 +24,7 @@ def run_with(text: str, *arguments: str) -> None:
 
 
 def call(script: str, *arguments: str) -> str:
-    done = subprocess.run([os.path.join(TREE, "packaging", script), *arguments], capture_output=True, text=True)
+    done = subprocess.run([os.path.join(ROOT, "packaging", script), *arguments], capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -37,7 +34,7 @@ class Installation(NodeTest):
 
     @classmethod
     def setUpClass(cls) -> None:
-        call("install.sh", BUILD, "/usr", cls.installed.name)
+        call("install.sh", str(BUILD), "/usr", cls.installed.name)
 
     def setUp(self) -> None:
         super().setUp()
@@ -155,7 +152,7 @@ class Installation(NodeTest):
     def test_the_configuration_outlives_a_new_installation_and_the_removal(self) -> None:
         self.configure(1)
         before = self.read("etc/highwater/server.properties")
-        self.assertIn("Keeping the existing", call("install.sh", BUILD, "/usr", self.root))
+        self.assertIn("Keeping the existing", call("install.sh", str(BUILD), "/usr", self.root))
         self.assertIn("/var/lib/highwater", call("uninstall.sh", "/usr", self.root))
         self.assertEqual(self.read("etc/highwater/server.properties"), before)
         left = [os.path.join(folder, name) for folder, _, names in os.walk(self.root) for name in names]

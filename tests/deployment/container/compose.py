@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from containers import Mount, Specification
+
+from tests.deployment.container.containers import Mount, Specification
 
 REPLACED = re.compile(r"(^|/)(highwater|apache/kafka(-native)?|bitnami(legacy)?/(kafka|schema-registry)|confluentinc/(confluent-local|ksqldb-server|"
                       r"cp-(kafka|server|schema-registry|kafka-rest|(kafka|server)-connect(-base)?|ksqldb-server|enterprise-control-center"

@@ -13,9 +13,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from compose import Service, read_services
-from containers import Container, Network
-from waiting import PATIENCE, until
+from tests.deployment.container.compose import Service, read_services
+from tests.deployment.container.containers import Container, Network
+from tests.harness.waiting import PATIENCE, until
 
 CONFIG = "/etc/kafka/kafka.properties"
 TOPIC = "compose-check"

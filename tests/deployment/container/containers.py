@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from servers import Process
-from waiting import PATIENCE, until
+from tests.harness.servers import Process
+from tests.harness.waiting import PATIENCE, until
 
 IMAGE = os.environ.get("IMAGE", "highwater")
 SUBNET = "172.17.0"  # Docker's, because compose files name its gateway

@@ -4,13 +4,13 @@
 #   DIST     the folder of `make dist` (default: made from build/release)
 #   DEBIAN   a root file system for the base image (default: made by debootstrap)
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 work=$PWD/build/container
 if [ "$(id -u)" -ne 0 ]; then
   echo "NOT RUN: these tests make namespaces, which only root can: sudo make image-test"
   exit 0
 fi
-build_support/setup.sh packaging/packages.txt tests/container/packages.txt
+build_support/setup.sh packaging/packages.txt tests/deployment/container/packages.txt
 mkdir -p "$work"
 printf '[storage]\ndriver = "vfs"\ngraphroot = "%s"\nrunroot = "%s"\n' "$work/store" "$work/run" > "$work/storage.conf"
 export CONTAINERS_STORAGE_CONF=$work/storage.conf BUILDAH_ISOLATION=chroot CONTAINER_TOOL=buildah IMAGE=highwater BASE=localhost/base
@@ -31,10 +31,9 @@ packaging/image.sh "${DIST:-$work/dist/highwater}" > "$work/build.log" 2>&1 || {
 buildah rm --all > /dev/null
 buildah rmi --prune > /dev/null
 
-export PYTHONPATH=tests/support
-unshare --net /usr/bin/python3 -B tests/container/image_test.py
+unshare --net /usr/bin/python3 -B -m tests.deployment.container.image_test
 if [ -n "${COMPOSE:-}" ]; then
-  unshare --net /usr/bin/python3 -B tests/container/compose_files.py "$COMPOSE"
+  unshare --net /usr/bin/python3 -B -m tests.deployment.container.compose_files "$COMPOSE"
 else
   echo "public compose files: NOT RUN, set COMPOSE"
 fi

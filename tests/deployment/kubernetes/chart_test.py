@@ -14,15 +14,15 @@ import unittest
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from certificates import RSA, Authority
-from control_plane import HOST, ApiError, ControlPlane, run
-from pods import ZONES, Agent
-from waiting import PATIENCE, until
+from tests.deployment.kubernetes.control_plane import HOST, ApiError, ControlPlane, run
+from tests.deployment.kubernetes.pods import ZONES, Agent
+from tests.harness.paths import BINARY, DOCS, ROOT
+from tests.harness.security.certificates import RSA, Authority
+from tests.harness.waiting import PATIENCE, until
 
-SOURCE = Path(__file__).resolve().parents[2]
-CHART = SOURCE / "packaging/helm/highwater"
-PAGE = (SOURCE / "docs/kubernetes.md").read_text()
-PROGRAMS = Path(os.environ["HIGHWATER"]).parent
+CHART = ROOT / "packaging/helm/highwater"
+PAGE = (DOCS / "kubernetes.md").read_text()
+PROGRAMS = Path(BINARY).parent
 BROKERS = [f"kafka-broker-{number}" for number in range(3)]
 QUICK = "--set=brokers.minReadySeconds=0,controllers.minReadySeconds=0"
 UNNUMBERED_CHART = "cdca17d8863e7f5987ab23d832597a21734a22ed"  # the last commit before 1.0.0 that users installed
@@ -66,7 +66,7 @@ class ChartTest(unittest.TestCase):
         self.base, self.domain = f"/api/v1/namespaces/{self.namespace}", f"{self.namespace}.svc.cluster.local"
         self.work = folder / self.namespace
         self.work.mkdir()
-        (self.work / "packaging").symlink_to(SOURCE / "packaging")
+        (self.work / "packaging").symlink_to(ROOT / "packaging")
         (self.work / "client.properties").touch()
         self.cluster = f"--bootstrap-server kafka.{self.domain}:9092 --command-config client.properties"
         api.call("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
@@ -335,7 +335,7 @@ class ChartTest(unittest.TestCase):
         self.settle()
 
     def test_a_release_of_the_unnumbered_chart_upgrades_grows_and_gets_a_new_ca_and_larger_volumes(self):
-        if self.attempt(f"mkdir old; git -C {SOURCE} archive {UNNUMBERED_CHART} packaging/helm packaging/monitoring | tar -x -C old").returncode:
+        if self.attempt(f"mkdir old; git -C {ROOT} archive {UNNUMBERED_CHART} packaging/helm packaging/monitoring | tar -x -C old").returncode:
             self.skipTest("the clone lacks the earlier chart")
         self.authority = Authority(str(self.work / "ca"), RSA)
         self.issue_certificate()
@@ -624,7 +624,7 @@ class ChartTest(unittest.TestCase):
         token = pod.secret(secret["name"])[secret["key"]].decode()
         self.assertIn("highwater_node_info", self.shell(f"curl -fsS -H 'Authorization: Bearer {token}' {pod.address}:9404/metrics"))
         (group,) = api.call("GET", f"{base}/prometheusrules/kafka")["spec"]["groups"]
-        self.assertEqual([rule["alert"] for rule in group["rules"]], re.findall(r"- alert: (\w+)", (SOURCE / "packaging/monitoring/alerts.yml").read_text()))
+        self.assertEqual([rule["alert"] for rule in group["rules"]], re.findall(r"- alert: (\w+)", (ROOT / "packaging/monitoring/alerts.yml").read_text()))
 
 
 if __name__ == "__main__":

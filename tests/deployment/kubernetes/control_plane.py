@@ -10,8 +10,8 @@ from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
 
-from certificates import Authority
-from waiting import PATIENCE, until
+from tests.harness.security.certificates import Authority
+from tests.harness.waiting import PATIENCE, until
 
 HOST, PORT, BRIDGE = "10.88.0.1", 6443, "pods"
 CONTROLLERS = "statefulset,job,endpointslice,disruption,serviceaccount,root-ca-cert-publisher,garbagecollector,pvc-protection"

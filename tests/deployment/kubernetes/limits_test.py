@@ -1,16 +1,15 @@
 """A node and the services under cgroup limits. In a mount namespace, plain files hide the machine's cgroups. Start it with run.sh."""
 
-import os
 import re
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
-from monitoring import Scrape, get
-from waiting import PATIENCE, until
+from tests.harness.monitoring import Scrape, get
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 
-BINARY = os.environ["HIGHWATER"]
 CGROUPS = Path("/sys/fs/cgroup")
 LIMIT = 512 << 20
 FILES = {"cgroup": {"memory.limit_in_bytes": LIMIT, "cpu.cfs_quota_us": 50000, "cpu.cfs_period_us": 100000},

@@ -21,7 +21,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import Any
 
-from control_plane import BRIDGE, HOST, PORT, ApiError, ControlPlane, run
+from tests.deployment.kubernetes.control_plane import BRIDGE, HOST, PORT, ApiError, ControlPlane, run
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 POLL_SECONDS = 0.4

@@ -3,13 +3,13 @@
 # Needs root. Arguments go to unittest.
 # HIGHWATER names the binary. The Kubernetes programs come from PATH, or from conda-forge.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 not_run() {
   echo "kubernetes: NOT RUN, $1"
   exit 0
 }
 HIGHWATER=$(realpath "${HIGHWATER:-build/release/bin/highwater}")
-export HIGHWATER PATH=$PATH:/usr/sbin PYTHONPATH=tests/support
+export HIGHWATER PATH=$PATH:/usr/sbin
 { [ "$(id -u)" = 0 ] && unshare --net --mount true; } || not_run "it needs root and namespaces"
 type ip curl kcat > /dev/null || not_run "it needs ip, curl and kcat"
 if ! type helm kubectl kube-apiserver kube-controller-manager etcd &> /dev/null; then
@@ -20,4 +20,4 @@ fi
 helm lint --quiet --strict packaging/helm/highwater
 # Nothing reaches the machine's network, and every process ends with the test.
 exec timeout 3600 unshare --net --mount --pid --fork --kill-child --mount-proc \
-  python3 -m unittest discover -v -s tests/kubernetes -p '*_test.py' "$@"
+  python3 -m unittest discover -v -t . -s tests/deployment/kubernetes -p '*_test.py' "$@"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The life of the package in a Debian 12 that systemd runs: `package_test.py ROOT OLD NEW`. ROOT is that Debian, OLD and NEW are
 two versions of the package. Everything happens in a container of its own (systemd-nspawn) with a network of its own, on a copy
 that is thrown away."""
@@ -10,10 +9,8 @@ import sys
 import tempfile
 import time
 
-TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-sys.path.insert(0, os.path.join(TREE, "tests", "support"))
-
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.paths import FIXTURES, ROOT
+from tests.harness.waiting import PATIENCE, until
 
 CONFIG = "/etc/highwater/server.properties"
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -30,9 +27,9 @@ def name_of(process: str) -> str:
 
 class Container:
     def __init__(self, root: str, old: str, new: str, log_path: str) -> None:
-        fixture = os.path.join(TREE, "tests", "fixtures", "data_format_1")
+        fixture = FIXTURES / "data_format_1"
         binds = {os.path.abspath(old): "/old.deb", os.path.abspath(new): "/new.deb", os.path.abspath(fixture): "/data_format_1",
-                 os.path.join(os.path.abspath(TREE), "examples"): "/examples"}
+                 str(ROOT / "examples"): "/examples"}
         with open(log_path, "wb") as log:
             self.process = subprocess.Popen(
                 ["systemd-nspawn", "--register=no", "--keep-unit", "--private-network", "--volatile=overlay", "--directory", root,

@@ -2,12 +2,12 @@
 # run.sh: makes a Debian 12 below build/package-test, which stays for the next time, and an older and a newer package of the package
 # build; then package_test.py. Needs root.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 if [ "$(id -u)" -ne 0 ]; then
   echo "This test makes a Debian of its own, which only root can: sudo make package-test" >&2
   exit 1
 fi
-build_support/setup.sh packaging/packages.txt tests/package/packages.txt
+build_support/setup.sh packaging/packages.txt tests/deployment/package/packages.txt
 rm -rf build/deb
 VERSION=0.0.1 packaging/deb.sh
 packaging/deb.sh
@@ -24,4 +24,4 @@ if [ ! -e "$debian.complete" ]; then
 fi
 cp /etc/resolv.conf "$debian/etc/"
 chroot "$debian" sh -c "apt-get update -qq && apt-get satisfy -y -qq '$(dpkg-deb -f "$new" Depends), cmake, g++, make'" > /dev/null
-exec python3 tests/package/package_test.py "$debian" "$old" "$new"
+exec python3 -m tests.deployment.package.package_test "$debian" "$old" "$new"

@@ -1,4 +1,4 @@
-"""archive_test.py ROOT HOME: the archive, unpacked at HOME in the minimal system ROOT, needs none of Debian's files. The commands use
+"""archive_test.py SYSTEM HOME: the archive, unpacked at HOME in the minimal root directory SYSTEM, needs none of Debian's files. The commands use
 the default ports, so this runs in a network namespace of its own."""
 
 import os
@@ -12,29 +12,27 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-TREE = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TREE / "tests/support"), str(TREE / "tests/docs")]
+from tests.deployment.portability.name_server import NameServer
+from tests.harness.node import NodeProcess
+from tests.harness.paths import DOCS, ROOT
+from tests.harness.security.certificates import PASSWORD, Authority
+from tests.harness.security.identity_providers import REALM, Kdc
+from tests.harness.servers import Server
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
+from tests.platform.docs.links_test import dead_links
 
-from certificates import PASSWORD, Authority  # noqa: E402
-from identity_providers import REALM, Kdc  # noqa: E402
-from links_test import dead_links  # noqa: E402
-from name_server import NameServer  # noqa: E402
-from node import NodeProcess  # noqa: E402
-from servers import Server  # noqa: E402
-from services import Http  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-
-ROOT, HOME = sys.argv[1:3]
+SYSTEM, HOME = sys.argv[1:3]
 NOBODY = "65534"
 
 
 def inside(script):
-    return [str(TREE / "tests/portability/enter.sh"), ROOT, "setpriv", "--reuid", NOBODY, "--regid", NOBODY, "--clear-groups",
+    return [str(ROOT / "tests/deployment/portability/enter.sh"), SYSTEM, "setpriv", "--reuid", NOBODY, "--regid", NOBODY, "--clear-groups",
             "env", "-C", HOME, "-u", "SSL_CERT_FILE", "-u", "SSL_CERT_DIR", "bash", "-ec", script]
 
 
 def documented_commands():
-    section = (TREE / "docs/installation.md").read_text().split("## From the archive")[1].split("\n## ")[0]
+    section = (DOCS / "installation.md").read_text().split("## From the archive")[1].split("\n## ")[0]
     return re.findall(r"(?ms)^```sh\n(.*?)^```$", section)
 
 
@@ -42,8 +40,8 @@ class Archive(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="highwater_test_")
         self.addCleanup(shutil.rmtree, self.folder)
-        self.addCleanup(shutil.rmtree, f"{ROOT}{HOME}/data", True)
-        subprocess.run(["chown", "-R", NOBODY, ROOT + HOME, self.folder], check=True)
+        self.addCleanup(shutil.rmtree, f"{SYSTEM}{HOME}/data", True)
+        subprocess.run(["chown", "-R", NOBODY, SYSTEM + HOME, self.folder], check=True)
 
     def shell(self, script, succeeds=True):
         done = subprocess.run(inside(script), capture_output=True, text=True, timeout=PATIENCE)
@@ -74,7 +72,7 @@ class Archive(unittest.TestCase):
             until(PATIENCE, command, lambda port=port: Http(f"http://localhost:{port}").get("/readyz").status == 200)
 
     def test_time_zones_come_from_the_archive_if_the_system_has_none(self):
-        self.assertFalse(os.path.exists(f"{ROOT}/usr/share/zoneinfo"))
+        self.assertFalse(os.path.exists(f"{SYSTEM}/usr/share/zoneinfo"))
         self.start_broker()
         self.start_service("ksql-server-start config/sql-server.properties", 8088)
         until(PATIENCE, "the SQL server", lambda: Http("http://localhost:8088").get("/readyz").status == 200)
@@ -102,9 +100,9 @@ class Archive(unittest.TestCase):
                    "bin/highwater schema list --url https://localhost:8081"]
         for client in clients:
             self.shell(client, succeeds=False)
-        os.makedirs(f"{ROOT}/etc/pki/tls/certs")
-        self.addCleanup(shutil.rmtree, f"{ROOT}/etc/pki")
-        shutil.copy(authority.certificate, f"{ROOT}/etc/pki/tls/certs/ca-bundle.crt")
+        os.makedirs(f"{SYSTEM}/etc/pki/tls/certs")
+        self.addCleanup(shutil.rmtree, f"{SYSTEM}/etc/pki")
+        shutil.copy(authority.certificate, f"{SYSTEM}/etc/pki/tls/certs/ca-bundle.crt")
         for client in clients:
             self.shell(client)
 
@@ -116,8 +114,8 @@ class Archive(unittest.TestCase):
         Path(self.folder, "krb5.conf").write_text(re.sub(r"\n +kdc = .*", "", settings).replace("dns_lookup_kdc = false", "dns_lookup_kdc = true"))
         self.enterContext(mock.patch.dict(os.environ, kdc.environment | {"KRB5_CONFIG": f"{self.folder}/krb5.conf"}))
         self.enterContext(NameServer({"broker.highwater.test", "kdc.highwater.test"}, {f"_kerberos._tcp.{REALM.lower()}": ("kdc.highwater.test", port)}))
-        Path(ROOT, "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
-        self.addCleanup(shutil.copy, "/etc/resolv.conf", f"{ROOT}/etc")
+        Path(SYSTEM, "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
+        self.addCleanup(shutil.copy, "/etc/resolv.conf", f"{SYSTEM}/etc")
 
         def login(principal):
             options = " ".join(f'{name}="{value}"' for name, value in kdc.options(principal).items())
@@ -133,14 +131,14 @@ class Archive(unittest.TestCase):
         self.assertIn("orders", self.shell(f"bin/kafka-topics.sh --bootstrap-server localhost:9094 --command-config {self.folder}/client --list"))
 
     def test_no_link_of_the_manual_is_dead(self):
-        pages = list(Path(ROOT + HOME).rglob("*.md"))
+        pages = list(Path(SYSTEM + HOME).rglob("*.md"))
         self.assertGreater(len(pages), 40)
         self.assertEqual(dead_links(pages), [])
 
     def test_every_file_has_its_checksum_and_every_library_its_license(self):
         self.shell("sha256sum --quiet -c SHA256SUMS")
-        licenses = {path.stem for path in Path(ROOT + HOME, "licenses").glob("*.txt")}
-        libraries = [path.name for path in Path(ROOT + HOME, "lib").glob("*.so.*")]
+        licenses = {path.stem for path in Path(SYSTEM + HOME, "licenses").glob("*.txt")}
+        libraries = [path.name for path in Path(SYSTEM + HOME, "lib").glob("*.so.*")]
         owners = subprocess.check_output(["dpkg-query", "-S", *(f"*-linux-gnu/{name}" for name in libraries)], text=True)
         self.assertGreater(len(libraries), 20)
         self.assertLessEqual({line.split(":")[0] for line in owners.splitlines() if "cross" not in line}, licenses)

@@ -2,7 +2,7 @@
 # arm64_sysroot.sh DIRECTORY: unpacks the arm64 libraries of build_support/packages.txt there, for the preset arm64 and for qemu. The
 # system's own packages and package lists stay as they are.
 set -euo pipefail
-lists=$(cd "$(dirname "$0")/../../build_support" && pwd)
+lists=$(cd "$(dirname "$0")/../../../build_support" && pwd)
 sysroot=$(realpath -m "$1")
 # shellcheck disable=SC1091
 compiler=$(. /etc/os-release && [ "$VERSION_ID" = 12 ] && echo 12 || echo 14)

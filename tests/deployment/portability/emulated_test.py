@@ -1,22 +1,17 @@
 """Other processors, under qemu. HIGHWATER names the x86-64 program; build/arm64 has the other one."""
 
-import os
 import signal
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TREE / "tests/blackbox"), str(TREE / "demo")]
+from demo.demo import package_index
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.waiting import PATIENCE
 
-from harness import BINARY, NodeTest  # noqa: E402
-
-from demo import package_index  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
-
-ARM64 = ("qemu-aarch64-static", "-L", str(TREE / "build/arm64-sysroot"))
-ARM64_BINARY = str(TREE / "build/arm64/bin/highwater")
+ARM64 = ("qemu-aarch64-static", "-L", str(ROOT / "build/arm64-sysroot"))
+ARM64_BINARY = str(ROOT / "build/arm64/bin/highwater")
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
@@ -50,7 +45,8 @@ class Emulated(NodeTest):
 
     def test_arm64_uses_its_crc_instructions(self):
         trace = Path(self.folder, "trace")
-        subprocess.run([*ARM64, "-cpu", "cortex-a72", "-d", "in_asm", "-D", trace, TREE / "build/arm64/bin/foundation_crypto_test", "--minimal"], check=True)
+        tests = [ROOT / "build/arm64/bin/common_test", "--module=common/foundation/crypto", "--minimal"]
+        subprocess.run([*ARM64, "-cpu", "cortex-a72", "-d", "in_asm", "-D", trace, *tests], check=True)
         self.assertRegex(trace.read_text(), r"crc32c[bhwx]")
 
     def test_x86_needs_no_instruction_beyond_the_first_64_bit_processors(self):
@@ -61,5 +57,4 @@ class Emulated(NodeTest):
 
 
 if __name__ == "__main__":
-    os.chdir(TREE)
     unittest.main()

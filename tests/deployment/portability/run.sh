@@ -2,15 +2,15 @@
 # run.sh [PART...]: the product on other systems than the one that builds it. The parts are archive, package, debian13 and arm64; the
 # default is all. BUILD names the tree that is packaged (default: build/release). The systems stay in build/portability.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 work=$PWD/build/portability
-enter=$PWD/tests/portability/enter.sh
+enter=$PWD/tests/deployment/portability/enter.sh
 tree=${BUILD:-build/release}
 if [ "$(id -u)" -ne 0 ]; then
   echo "NOT RUN: these tests make systems of their own, which only root can: sudo make portability-test"
   exit 0
 fi
-build_support/setup.sh packaging/packages.txt tests/portability/packages.txt
+build_support/setup.sh packaging/packages.txt tests/deployment/portability/packages.txt
 mkdir -p "$work"
 
 # new_root SUITE NAME: sets $root to a copy of a minimal Debian.
@@ -57,7 +57,7 @@ test_archive() {
   if [ "$(uname -m)" != x86_64 ] || ! command -v micromamba > /dev/null; then echo "NOT RUN: glibc 2.28; Debian 11 has 2.31"; else use_oldest_glibc; fi
   check_archive
   # Kerberos loads libraries at run time, and looks up names.
-  HIGHWATER=$wrapper python3 -B tests/blackbox/kerberos_test.py Kerberos
+  HIGHWATER=$wrapper python3 -B -m tests.broker.blackbox.kerberos_test Kerberos
 }
 
 check_archive() {
@@ -67,8 +67,8 @@ check_archive() {
   tar -C "$root$home" --strip-components=1 -xzf "$work"/dist/highwater-*.tar.gz
   for tool in "$root$home"/bin/kafka-*; do wrap "$home/bin/${tool##*/}" "${tool##*/}"; done
   wrap "$home/bin/highwater"
-  HIGHWATER=$wrapper python3 -B tests/blackbox/tour_test.py
-  unshare --net sh -c 'ip link set lo up && exec "$@"' sh python3 -B tests/portability/archive_test.py "$root" "$home"
+  HIGHWATER=$wrapper python3 -B -m tests.platform.blackbox.tour_test
+  unshare --net sh -c 'ip link set lo up && exec "$@"' sh python3 -B -m tests.deployment.portability.archive_test "$root" "$home"
 }
 
 test_package() {
@@ -79,10 +79,10 @@ test_package() {
   new_root "$(. /etc/os-release && echo "$VERSION_CODENAME")" package
   cp build/deb/highwater_*.deb "$root/highwater.deb"
   "$enter" "$root" sh -c 'apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends /highwater.deb' > "$root.log"
-  PYTHONPATH=tests/docs python3 -B -c 'import sys; from links_test import Path, dead_links
+  python3 -B -c 'import sys; from tests.platform.docs.links_test import Path, dead_links
 sys.exit("\n".join(dead_links(Path(sys.argv[1]).rglob("*.md"))) or 0)' "$root/usr/share/doc/highwater"
   wrap /usr/bin/highwater
-  HIGHWATER=$wrapper python3 -B tests/blackbox/tour_test.py
+  HIGHWATER=$wrapper python3 -B -m tests.platform.blackbox.tour_test
 }
 
 # The last commit, as a newcomer gets it. The system stays, with its compiler cache.
@@ -96,21 +96,21 @@ test_debian13() {
     git clone -q file:///origin.git /highwater
     make -C /highwater install'
   wrap /usr/local/bin/highwater
-  HIGHWATER=$wrapper python3 -B tests/blackbox/tour_test.py
+  HIGHWATER=$wrapper python3 -B -m tests.platform.blackbox.tour_test
   # kafka-server-stop fails if it sees a server whose configuration is outside the root.
   unshare --pid --fork --kill-child --mount-proc "$enter" "$root" make -C /highwater test
 }
 
 test_arm64() {
   build_product
-  tests/portability/arm64_sysroot.sh build/arm64-sysroot
-  local modules=(foundation_base foundation_crypto foundation_compress foundation_json foundation_wire protocol_records serde_data serde_avro)
-  build_support/build.sh arm64 highwater highwater-services "${modules[@]/%/_test}"
+  tests/deployment/portability/arm64_sysroot.sh build/arm64-sysroot
+  local modules=(common/foundation/{base,crypto,compress,json,wire} common/protocol/records serde/data serde/avro)
+  build_support/build.sh arm64 highwater highwater-services common_test serde_test
   local module
   for module in "${modules[@]}"; do
-    qemu-aarch64-static -L build/arm64-sysroot "build/arm64/bin/${module}_test" --minimal
+    qemu-aarch64-static -L build/arm64-sysroot "build/arm64/bin/${module%%/*}_test" "--module=$module" --minimal
   done
-  HIGHWATER=$tree/bin/highwater python3 -B tests/portability/emulated_test.py
+  HIGHWATER=$tree/bin/highwater python3 -B -m tests.deployment.portability.emulated_test
 }
 
 [ $# -gt 0 ] || set -- archive package debian13 arm64

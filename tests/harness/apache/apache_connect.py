@@ -3,9 +3,9 @@
 import os
 import time
 
-from servers import Apache, Server, free_port
-from services import Http, write_properties
-from waiting import PATIENCE, until
+from tests.harness.servers import Apache, Server, free_port
+from tests.harness.services import Http, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 START_SECONDS = 5 * PATIENCE  # loading plugins is slow
 

@@ -5,8 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
-from node import Node
-from servers import Apache
+from tests.harness.node import Node
+from tests.harness.servers import Apache
 
 DIRECTORIES = ("first", "second")
 

@@ -4,9 +4,9 @@ import os
 import shlex
 import subprocess
 
-from harness import BINARY, NodeTest
-
-from waiting import PATIENCE
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE
 
 
 class DocTest(NodeTest):

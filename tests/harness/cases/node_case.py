@@ -4,16 +4,13 @@ environment variable HIGHWATER names the binary."""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from tests.harness.node import NodeProcess, format_directories, write_config
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE
 
-from node import NodeProcess, format_directories, write_config  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
-
-BINARY = os.path.abspath(os.environ.get("HIGHWATER", "build/release/bin/highwater"))
 STARTED = "Kafka Server started (kafka.server.KafkaRaftServer)"
 
 

@@ -1,12 +1,11 @@
 """Runs the `sh` blocks of a documentation page against `highwater dev` with all services on free ports."""
 
 import re
-from pathlib import Path
 
-from doc_runner import DocTest
-
-from services import Http
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.paths import DOCS
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 # By a word of the service's title: its default port and the variable of its command-line client.
 SERVICES = {"Registry": (8081, "REGISTRY"), "REST": (8082, "REST"), "Connect": (8083, "CONNECT"), "SQL": (8088, "SQL"),
@@ -15,7 +14,7 @@ SERVICES = {"Registry": (8081, "REGISTRY"), "REST": (8082, "REST"), "Connect": (
 
 def commands_of(page, without=None):
     """`without` is the heading of a section to leave out."""
-    text = (Path(__file__).parents[2] / "docs" / page).read_text(encoding="utf-8")
+    text = (DOCS / page).read_text(encoding="utf-8")
     if without:
         (section,) = re.findall(rf"(?ms)^## {without}\n.*?(?=^## )", text)
         text = text.replace(section, "")

@@ -6,11 +6,12 @@ import subprocess
 from pathlib import Path
 from unittest import mock
 
-from harness import BINARY, NodeTest, run
-from relay import Relay
-from sasl_client import SCRAM, Refused, SaslConnection, jaas, scram_arguments
-from servers import Process, free_port
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY
+from tests.harness.servers import Process, free_port
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import SCRAM, Refused, SaslConnection, jaas, scram_arguments
 
 ACCOUNTS = {"username": "node", "password": "node-secret"} | {f"user_{user}": f"{user}-secret" for user in ("node", "ann", "bob", "eve")}
 PASSWORD_MECHANISMS = {"PLAIN": ACCOUNTS} | dict.fromkeys(SCRAM, {"username": "node", "password": "node-secret"})

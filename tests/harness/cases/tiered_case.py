@@ -3,14 +3,14 @@
 import json
 from pathlib import Path
 
-from harness import BINARY, NodeTest, run
-
-from kafka_wire import Connection, record_batch
-from monitoring import Scrape
-from node import Node
-from servers import free_port
-from tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, directory_store, intervals, objects_in, plug_in
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.monitoring import Scrape
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.storage.tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, directory_store, intervals, objects_in, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
 TOPIC, METADATA = "history", "__remote_log_metadata"
 KEEPS_LOCAL = TIERED_TOPIC | {"internal.segment.bytes": 4000, "local.retention.bytes": -2}

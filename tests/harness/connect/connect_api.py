@@ -5,7 +5,7 @@ import os
 import subprocess
 import urllib.parse
 
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
 
 SOURCE = "org.apache.kafka.connect.file.FileStreamSourceConnector"
 SINK = "org.apache.kafka.connect.file.FileStreamSinkConnector"

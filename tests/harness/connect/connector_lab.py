@@ -4,8 +4,8 @@ import json
 import subprocess
 import time
 
-from connect_api import JSON, STRING, cluster_settings, consume
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import JSON, STRING, cluster_settings, consume
+from tests.harness.waiting import PATIENCE, until
 
 PLAIN = {"key.converter": STRING, "value.converter": JSON, "value.converter.schemas.enable": "false"}
 TYPES = {int: "int64", str: "string", bool: "boolean", float: "double"}

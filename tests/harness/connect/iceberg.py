@@ -1,4 +1,4 @@
-"""Apache Iceberg's REST catalog on loopback, and its tables as pyiceberg, DuckDB and Spark read them. Needs tests/interop/connect on the path."""
+"""Apache Iceberg's REST catalog on loopback, and its tables as pyiceberg, DuckDB and Spark read them."""
 
 import functools
 import glob
@@ -6,24 +6,19 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 
-import downloads
-
-from servers import Server, free_port
-from services import Http
-from waiting import PATIENCE
+from tests.harness import downloads
+from tests.harness.servers import Server, free_port
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE
 
 SINK = "org.apache.iceberg.connect.IcebergSinkConnector"
 
 
 def use_readers():
     """Makes pyarrow, pyiceberg and duckdb importable."""
-    folder = downloads.installed("lake-readers")
-    if folder not in sys.path:
-        sys.path.insert(0, folder)
-    return folder
+    return downloads.make_importable("lake-readers", first=True)
 
 
 class Catalog(Http):

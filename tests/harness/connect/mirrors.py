@@ -4,13 +4,13 @@ import contextlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from access_control import errors, fields, succeed
-from connect_api import consume, create, path_of, status
-from group_client import Speaker, Value, commit, find_coordinator
-from kafka_wire import record_batch
-from keyed_records import whole_batches
-from services import Service
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import consume, create, path_of, status
+from tests.harness.services import Service
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors, fields, succeed
+from tests.harness.wire.group_client import Speaker, Value, commit, find_coordinator
+from tests.harness.wire.kafka_wire import record_batch
+from tests.harness.wire.keyed_records import whole_batches
 
 CONNECTOR = "io.highwater.connect.MirrorConnector"
 FAST = {"refresh.topics.interval.seconds": 1, "sync.group.offsets.interval.seconds": 1, "sync.topic.configs.interval.seconds": 1,

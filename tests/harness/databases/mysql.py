@@ -8,13 +8,13 @@ import hashlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 
-from mysql_client import Session, SqlError
-from postgres import PASSWORD, UNPRIVILEGED, USER, unprivileged_folder
-from servers import Process, free_port
-from waiting import PATIENCE, until
+from tests.harness.databases.mysql_client import Session, SqlError
+from tests.harness.databases.postgres import PASSWORD, UNPRIVILEGED, USER, unprivileged_folder
+from tests.harness.downloads import installed
+from tests.harness.servers import Process, free_port
+from tests.harness.waiting import PATIENCE, until
 
 MARIADB = shutil.which("mariadbd", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
 FLAVOR = os.environ.get("HIGHWATER_MYSQL_FLAVOR", "mariadb")
@@ -39,8 +39,6 @@ def literal(value):
 def program_of(flavor):
     if flavor == "mariadb":
         return MARIADB
-    sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop", "connect"))
-    from downloads import installed
     return f"{installed('mysql')}/bin/mysqld"
 
 

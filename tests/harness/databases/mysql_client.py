@@ -3,7 +3,7 @@
 import socket
 import struct
 
-from waiting import PATIENCE
+from tests.harness.waiting import PATIENCE
 
 MAX_PACKET = 0xFFFFFF
 BINARY_COLLATION, UTF8MB4 = 63, 45

@@ -2,8 +2,8 @@
 
 import shutil
 
-from postgres import PASSWORD, UNPRIVILEGED, USER
-from servers import Server, free_port
+from tests.harness.databases.postgres import PASSWORD, UNPRIVILEGED, USER
+from tests.harness.servers import Server, free_port
 
 PGBOUNCER = shutil.which("pgbouncer") or shutil.which("pgbouncer", path="/usr/sbin")
 

@@ -9,8 +9,8 @@ import signal
 import subprocess
 import tempfile
 
-from servers import Process, free_port
-from waiting import PATIENCE, until
+from tests.harness.servers import Process, free_port
+from tests.harness.waiting import PATIENCE, until
 
 PROGRAMS = max(glob.glob("/usr/lib/postgresql/*/bin/postgres"), default="").removesuffix("/postgres")
 # Database and search servers refuse to run as root.

@@ -10,10 +10,10 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Self
 
-from clusters import Cluster
-from node import BOTH, Node, Settings
-from relay import hang_up
-from servers import Apache
+from tests.harness.clusters import Cluster
+from tests.harness.faults.relay import hang_up
+from tests.harness.node import BOTH, Node, Settings
+from tests.harness.servers import Apache
 
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 INODE_POSITION = 84  # in a response: nlmsghdr, then inet_diag_msg

@@ -7,12 +7,12 @@ import struct
 import subprocess
 from dataclasses import dataclass
 
-import txn_client
-from clusters import placements_of
-from config_requests import SET, TOPIC, incremental_alter
-from group_client import Speaker
-from kafka_wire import Connection, crc32c, varint
-from waiting import PATIENCE, until
+from tests.harness.clusters import placements_of
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, crc32c, varint
 
 # Byte ranges of a batch. The checksum covers only the last one.
 FIELDS = {"base offset": (0, 8), "length": (8, 12), "leader epoch": (12, 16), "magic": (16, 17), "checksum": (17, 21), "body": (21, None)}

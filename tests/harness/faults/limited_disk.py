@@ -19,9 +19,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import astuple, dataclass
 from typing import Self
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "support"))
-
-from power_cut import unmount  # noqa: E402
+from tests.harness.faults.power_cut import unmount
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "limited_disk.c")
 BLOCK_BYTES, OPERATION_BYTES_MAX, MIB = 4096, 256 << 10, 1 << 20

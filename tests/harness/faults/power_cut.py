@@ -8,7 +8,7 @@ import os
 import struct
 import subprocess
 
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
 
 EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 

@@ -6,12 +6,12 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, closing
 
-from clusters import Cluster, placements_on
-from group_client import Speaker
-from kafka_wire import Connection
-from node import BOTH, Node
-from power_cut import Disk
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster, placements_on
+from tests.harness.faults.power_cut import Disk
+from tests.harness.node import BOTH, Node
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection
 
 MIB = 1 << 20
 DESCRIBE_LOG_DIRS = 35

@@ -6,8 +6,8 @@ import subprocess
 import time
 from pathlib import Path
 
-from kafka_wire import Connection
-from waiting import PATIENCE
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.kafka_wire import Connection
 
 PASSWORD = "store-secret"
 LOOPBACK = "DNS:localhost,IP:127.0.0.1"

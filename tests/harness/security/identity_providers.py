@@ -13,8 +13,8 @@ import urllib.parse
 from pathlib import Path
 from typing import Any
 
-from servers import Server, free_port
-from waiting import PATIENCE
+from tests.harness.servers import Server, free_port
+from tests.harness.waiting import PATIENCE
 
 REALM = "HIGHWATER.TEST"
 KRB5_CONF = """[libdefaults]

@@ -9,13 +9,13 @@ import re
 import signal
 import subprocess
 
-from certificates import Authority
-from connect_api import cluster_settings
-from ldap_server import GROUPS, HANDLER, PASSWORD, READER, USERS, LdapServer, group, group_dn, person, user_dn
-from sasl_client import jaas
-from servers import Server
-from services import Platform
-from waiting import PATIENCE
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.security.certificates import Authority
+from tests.harness.security.ldap_server import GROUPS, HANDLER, PASSWORD, READER, USERS, LdapServer, group, group_dn, person, user_dn
+from tests.harness.servers import Server
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.sasl_client import jaas
 
 SCRAM = "SCRAM-SHA-512"
 COMMANDS = "_confluent-ksql-default__command_topic"

@@ -7,8 +7,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from servers import Server, free_port
-from waiting import PATIENCE
+from tests.harness.servers import Server, free_port
+from tests.harness.waiting import PATIENCE
 
 SLAPD = shutil.which("slapd", path="/usr/sbin")
 SUFFIX = "dc=example,dc=test"

@@ -6,13 +6,13 @@ import re
 import threading
 import time
 
-from connect_api import SINK, cluster_settings, create, lines_in, status
-from node import Node
-from openid_provider import OpenIdProvider
-from sasl_client import client_settings, jaas
-from servers import free_port
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import SINK, cluster_settings, create, lines_in, status
+from tests.harness.node import Node
+from tests.harness.security.openid_provider import OpenIdProvider
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.sasl_client import client_settings, jaas
 
 INHERIT = {"bearer.auth.credentials.source": "SASL_OAUTHBEARER_INHERIT"}
 AVRO = "io.confluent.connect.avro.AvroConverter"

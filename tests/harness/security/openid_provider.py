@@ -11,8 +11,8 @@ import subprocess
 import urllib.parse
 from pathlib import Path
 
-from servers import Server, free_port
-from services import Http
+from tests.harness.servers import Server, free_port
+from tests.harness.services import Http
 
 SOURCES = Path(__file__).parent / "openid"
 

@@ -7,7 +7,7 @@ word "hush" in it, which no call sends. With their rights, the calls run in this
 from dataclasses import dataclass, replace
 from typing import Any
 
-from schema_registry import record
+from tests.harness.schema_registry import record
 
 OWNER = "owner"  # in place of a right: no ACL gives it
 

@@ -8,12 +8,11 @@ import urllib.parse
 import urllib.request
 from xml.etree import ElementTree
 
-import downloads
-from targets import Target
-
-from certificates import Authority
-from servers import Process
-from waiting import PATIENCE, until
+from tests.harness import downloads
+from tests.harness.security.certificates import Authority
+from tests.harness.servers import Process
+from tests.harness.storage.targets import Target
+from tests.harness.waiting import PATIENCE, until
 
 
 def fetch(url, method="GET", body=None, headers=None, context=None):

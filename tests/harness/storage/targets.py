@@ -7,18 +7,16 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import urllib.parse
 import urllib.request
 from xml.etree import ElementTree
 
-import downloads
-
-from postgres import UNPRIVILEGED, unprivileged_folder
-from servers import Process, free_ports
-from services import Http
-from waiting import PATIENCE, until
+from tests.harness import downloads
+from tests.harness.databases.postgres import UNPRIVILEGED, unprivileged_folder
+from tests.harness.servers import Process, free_ports
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 # The servers have their own process groups, so a signal to ours must still run the cleanup.
 signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -26,17 +24,14 @@ signal.signal(signal.SIGTERM, signal.default_int_handler)
 
 def avro_records(content):
     """As Apache Avro's Python library reads them."""
-    if downloads.installed("avro") not in sys.path:
-        sys.path.append(downloads.installed("avro"))
-    from avro import datafile
-    from avro import io as avro_io
+    downloads.make_importable("avro")
+    from avro import datafile, io as avro_io
     return list(datafile.DataFileReader(io.BytesIO(content), avro_io.DatumReader()))
 
 
 def parquet_file(content):
     """As pyarrow opens it."""
-    if downloads.installed("lake-readers") not in sys.path:
-        sys.path.append(downloads.installed("lake-readers"))
+    downloads.make_importable("lake-readers")
     from pyarrow import parquet
     return parquet.ParquetFile(io.BytesIO(content), page_checksum_verification=True)
 

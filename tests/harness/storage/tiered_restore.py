@@ -7,10 +7,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from access_control import errors
-from keyed_records import offset_after, records_in, whole_batches
-from tiering import LATEST, NOT_READY, Partition
-from waiting import PATIENCE, until
+from tests.harness.storage.tiering import LATEST, NOT_READY, Partition
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors
+from tests.harness.wire.keyed_records import offset_after, records_in, whole_batches
 
 OFFSET_FETCH, COORDINATOR_NOT_READY = 9, {14, 15}
 CONTROL = 0x20

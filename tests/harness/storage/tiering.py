@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 from pathlib import Path
 
-from access_control import errors, succeed
-from group_client import Speaker, Value
-from keyed_records import Record, offset_after, records_in, whole_batches
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors, succeed
+from tests.harness.wire.group_client import Speaker, Value
+from tests.harness.wire.keyed_records import Record, offset_after, records_in, whole_batches
 
 FETCH, LIST_OFFSETS, CREATE_TOPICS, ALTER_CONFIGS, REASSIGN = 1, 2, 19, 44, 45
 LATEST, EARLIEST, LOCAL_START, LAST_UPLOADED, FIRST_PENDING = -1, -2, -4, -5, -6

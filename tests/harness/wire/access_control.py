@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from typing import Any, NamedTuple
 
-from group_client import Speaker, Value
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker, Value
 
 STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 # Open until lock_down() has covered every resource with an ACL.

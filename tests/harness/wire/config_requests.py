@@ -3,7 +3,7 @@
 
 import struct
 
-from kafka_wire import string, uvarint
+from tests.harness.wire.kafka_wire import string, uvarint
 
 TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)

@@ -5,8 +5,8 @@ import socket
 import struct
 from typing import Any
 
-from messages import Api, load_apis
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.messages import Api, load_apis
 
 FIND_COORDINATOR, JOIN, HEARTBEAT, LEAVE, SYNC, DESCRIBE, LIST, COMMIT, FETCH = 10, 11, 12, 13, 14, 15, 16, 8, 9
 CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69

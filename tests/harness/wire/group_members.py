@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Iterable
 
-from group_client import COORDINATOR_ERRORS, Value
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import COORDINATOR_ERRORS, Value
 
 SHARE_HEARTBEAT, SHARE_DESCRIBE, STREAMS_HEARTBEAT, STREAMS_DESCRIBE = 76, 77, 88, 89
 DESCRIBE_SHARE_OFFSETS, ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS = 90, 91, 92

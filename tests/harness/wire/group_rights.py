@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from access_control import ALLOW, ANY_ACL, LITERAL, Kind, Op, fields
-from sasl_client import SaslConnection
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import ALLOW, ANY_ACL, LITERAL, Kind, Op, fields
+from tests.harness.wire.sasl_client import SaslConnection
 
 NO_DIRECTORY, PRESENT, ABSENT, DISABLED, UNAVAILABLE = range(5)
 TOPIC_DENIED, CLUSTER_DENIED, POLICY_VIOLATION = 29, 31, 44

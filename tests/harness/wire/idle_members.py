@@ -1,7 +1,7 @@
 """Members of share groups and streams groups that take their assignment and process nothing, for the tools to look at."""
 
-import group_members
-from group_client import Speaker, find_coordinator
+from tests.harness.wire import group_members
+from tests.harness.wire.group_client import Speaker, find_coordinator
 
 # Assignments come at once, and members stay without heartbeats.
 SETTINGS = {"share.coordinator.state.topic.replication.factor": "1", "share.coordinator.state.topic.min.isr": "1",

@@ -5,7 +5,7 @@ import socket
 import struct
 import time
 
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
 
 CRC32C = []
 for index in range(256):

@@ -5,7 +5,7 @@ import struct
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from kafka_wire import crc32c, varint
+from tests.harness.wire.kafka_wire import crc32c, varint
 
 TRANSACTIONAL, CONTROL = 0x10, 0x20  # among the attributes of a batch
 HEADER_BYTES = 61

@@ -5,15 +5,12 @@ Writing can say what no client would: None where null is not allowed, `Raw` byte
 fields under the key "_tags". A value with a method `resolve` is asked for the real one by the environment given, so that
 one request can go to several nodes which gave out different ids."""
 
-import os
 import struct
-import sys
-from pathlib import Path
 
-ROOT = Path(os.path.abspath(__file__)).parents[2]
-sys.path.insert(0, str(ROOT / "build_support" / "schema_compiler"))
+from tests.harness.paths import ROOT, load_script
 
-from parser import parse_file  # noqa: E402
+load_script("build_support/schema_compiler/model.py")  # which the parser imports
+parse_file = load_script("build_support/schema_compiler/parser.py").parse_file
 
 NUMBERS = {"i8": "b", "i16": "h", "u16": "H", "i32": "i", "u32": "I", "i64": "q", "f64": "d"}
 DEFAULTS = {"bool": False, "string": "", "bytes": b"", "records": None, "uuid": bytes(16), "f64": 0.0}

@@ -4,11 +4,11 @@ import contextlib
 import struct
 from collections.abc import Mapping, Sequence
 
-from access_control import succeed
-from clusters import Cluster, placement_of
-from group_client import Speaker, Value
-from kafka_wire import crc32c
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker, Value
+from tests.harness.wire.kafka_wire import crc32c
 
 KEY = "highwater.mirror"
 MIRROR_ACKS = -1001

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from group_client import Speaker
+from tests.harness.wire.group_client import Speaker
 
 
 @dataclass(frozen=True)

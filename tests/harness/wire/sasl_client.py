@@ -8,8 +8,8 @@ import os
 import struct
 from typing import Any
 
-from kafka_wire import Connection
-from messages import load_apis
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.messages import load_apis
 
 APIS = {api.name: api for api in load_apis().values()}
 SECURITY = "org.apache.kafka.common.security"

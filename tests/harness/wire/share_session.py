@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Any
 
-from group_client import Speaker, Value
+from tests.harness.wire.group_client import Speaker, Value
 
 SHARE_FETCH, SHARE_ACKNOWLEDGE = 78, 79
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)

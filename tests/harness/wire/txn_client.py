@@ -4,11 +4,11 @@
 import struct
 from typing import Any
 
-import group_client
-from group_client import Speaker
-from kafka_wire import crc32c, record_batch
-from keyed_records import TRANSACTIONAL, records_in
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import crc32c, record_batch
+from tests.harness.wire.keyed_records import TRANSACTIONAL, records_in
 
 PRODUCE, FETCH, FIND_COORDINATOR, INIT_PRODUCER = 0, 1, 10, 22
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28

@@ -2,7 +2,7 @@
 
 import struct
 
-from kafka_wire import Connection, string
+from tests.harness.wire.kafka_wire import Connection, string
 
 PRODUCE, LIST_OFFSETS = 0, 2
 

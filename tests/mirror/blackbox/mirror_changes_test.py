@@ -8,20 +8,19 @@ import time
 import unittest
 from collections.abc import Mapping
 
-from harness import BINARY
-
-import access_control
-import damage
-import schema_registry
-from access_control import CREATE_ACLS, DELETE_ACLS, DENY, Kind, Op, Right
-from clusters import Cluster, placement_of
-from connect_api import cluster_settings, create, offsets, path_of, wait_for_states, wait_for_task
-from keyed_records import Record, batch_of
-from mirrors import Mirror, Site
-from node import BOTH
-from old_broker import OldBroker
-from services import Platform, Service
-from waiting import PATIENCE, until
+from tests.harness import schema_registry
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.connect.connect_api import cluster_settings, create, offsets, path_of, wait_for_states, wait_for_task
+from tests.harness.connect.mirrors import Mirror, Site
+from tests.harness.faults import damage
+from tests.harness.node import BOTH
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, Service
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import access_control
+from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, DENY, Kind, Op, Right
+from tests.harness.wire.keyed_records import Record, batch_of
+from tests.mirror.support.old_broker import OldBroker
 
 BROKER = {"highwater.cores": "1", "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1", "group.initial.rebalance.delay.ms": "0",
           "group.min.session.timeout.ms": "2000", "auto.create.topics.enable": "false", **access_control.SETTINGS}

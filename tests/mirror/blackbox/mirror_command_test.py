@@ -13,17 +13,16 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from harness import BINARY
-
-from certificates import Authority
-from connect_api import cluster_settings, consume, create, path_of, produce, wait_for_states
-from group_client import Speaker
-from kafka_wire import record_batch
-from node import Node
-from old_broker import OldBroker, legacy_message
-from services import Platform, services_program, write_properties
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import cluster_settings, consume, create, path_of, produce, wait_for_states
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
+from tests.harness.services import Platform, services_program, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import record_batch
+from tests.harness.wire.txn_client import Producer
+from tests.mirror.support.old_broker import OldBroker, legacy_message
 
 BROKER = {"log.cleaner.backoff.ms": "50", "highwater.cores": "1", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1"}
 

@@ -8,20 +8,19 @@ import time
 import unittest
 from collections.abc import Mapping
 
-from harness import BINARY
-
-import access_control
-import schema_registry
-from access_control import DENY, PREFIXED, Kind, Op, Right, create_acls, fields
-from connect_api import cluster_settings, path_of, produce, wait_for_states, wait_for_task
-from group_client import ClassicMember, Speaker, gather
-from kafka_wire import record_batch
-from keyed_records import Record, batch_of
-from mirrors import Mirror, Site
-from old_broker import OldBroker, legacy_message
-from services import Platform
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness import schema_registry
+from tests.harness.connect.connect_api import cluster_settings, path_of, produce, wait_for_states, wait_for_task
+from tests.harness.connect.mirrors import Mirror, Site
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import access_control
+from tests.harness.wire.access_control import DENY, PREFIXED, Kind, Op, Right, create_acls, fields
+from tests.harness.wire.group_client import ClassicMember, Speaker, gather
+from tests.harness.wire.kafka_wire import record_batch
+from tests.harness.wire.keyed_records import Record, batch_of
+from tests.harness.wire.txn_client import Producer
+from tests.mirror.support.old_broker import OldBroker, legacy_message
 
 BROKER = {"highwater.cores": "1", "log.cleaner.backoff.ms": "50", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1",
           "share.coordinator.state.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0", "auto.create.topics.enable": "false",

@@ -8,15 +8,14 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-from page_runner import PageTest, commands_of
-from teams_test import BROKER, PREFIXED, eventually
-
-from connect_api import cluster_settings, create, path_of, produce, wait_for_states, wait_for_task
-from mirror_maker import Site, numbered, write_file
-from servers import free_port
-from services import Http, Platform
-from waiting import PATIENCE
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.connect.connect_api import cluster_settings, create, path_of, produce, wait_for_states, wait_for_task
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform
+from tests.harness.waiting import PATIENCE
+from tests.mirror.support.mirror_maker import Site, numbered, write_file
+from tests.platform.blackbox.teams_test import BROKER, PREFIXED, eventually
 
 SOURCE = "org.apache.kafka.connect.mirror.MirrorSourceConnector"
 BYTES = {f"{part}.converter": "org.apache.kafka.connect.converters.ByteArrayConverter" for part in ("key", "value", "header")}

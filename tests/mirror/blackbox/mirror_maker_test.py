@@ -13,18 +13,18 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import BINARY, run
-
-import mirrors
-from connect_api import consume, produce
-from group_client import ClassicMember
-from kafka_wire import delete_records
-from keyed_records import Record, batch_of
-from mirror_maker import MirrorMaker, Site, numbered, write_file
-from servers import free_port
-from services import write_properties
-from txn_client import Producer
-from waiting import PATIENCE, until
+from tests.harness.cases.node_case import run
+from tests.harness.connect import mirrors
+from tests.harness.connect.connect_api import consume, produce
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.servers import free_port
+from tests.harness.services import write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import ClassicMember
+from tests.harness.wire.kafka_wire import delete_records
+from tests.harness.wire.keyed_records import Record, batch_of
+from tests.harness.wire.txn_client import Producer
+from tests.mirror.support.mirror_maker import MirrorMaker, Site, numbered, write_file
 
 IDENTITY = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy"
 TOLERANT = {"highwater.missing.records.tolerance": "all"}
@@ -456,7 +456,7 @@ class Rights(TwoSites):
 class CommandLine(unittest.TestCase):
     def test_the_sample_file_has_no_key_without_effect(self):
         with tempfile.TemporaryDirectory() as folder:
-            sample = (Path(__file__).parents[2] / "packaging/mirror-maker.properties").read_text()
+            sample = (ROOT / "packaging/mirror-maker.properties").read_text()
             path = Path(folder, "mm2.properties")
             path.write_text(re.sub(r"localhost:\d+", lambda _: f"127.0.0.1:{free_port()}", sample))
             process = MirrorMaker(BINARY, str(path))

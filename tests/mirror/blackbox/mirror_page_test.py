@@ -6,13 +6,12 @@ import re
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-from page_runner import PageTest, commands_of
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.connect.connect_api import cluster_settings, produce, wait_for_records
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Http, Platform, write_properties
 
-from connect_api import cluster_settings, produce, wait_for_records
-from services import Http, Platform, write_properties
-
-PAGE = (Path(__file__).parents[2] / "docs/mirroring.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "mirroring.md").read_text(encoding="utf-8")
 
 
 class Page(PageTest):

@@ -2,24 +2,21 @@
 
 import contextlib
 import os
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults import damage
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache, Process
+from tests.harness.services import write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.config_requests import BROKER, SET, TOPIC, describe, incremental_alter
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, record_batch
+from tests.harness.wire.mirror_appends import KEY, append, at, create_topic, gap, gaps
 
-import damage  # noqa: E402
-from clusters import Cluster, placement_of  # noqa: E402
-from config_requests import BROKER, SET, TOPIC, describe, incremental_alter  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import Connection, record_batch  # noqa: E402
-from mirror_appends import KEY, append, at, create_topic, gap, gaps  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache, Process  # noqa: E402
-from services import write_properties  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-
-BINARY = os.environ["HIGHWATER"]
 APACHE = Apache(os.environ["APACHE_JARS"], os.environ["APACHE_CLASSES"], ["-XX:TieredStopAtLevel=1"])
 INVALID_REQUIRED_ACKS, INVALID_RECORD = 21, 87
 

@@ -1,17 +1,14 @@
 """Apache's MirrorMaker and ours take turns on one file while the source is written to. run.sh sets the environment."""
 
 import os
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache, Process
+from tests.harness.waiting import PATIENCE, until
+from tests.mirror.support.mirror_maker import MirrorMaker, Site, numbered, write_file
 
-from mirror_maker import MirrorMaker, Site, numbered, write_file  # noqa: E402
-from servers import Apache, Process  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
-
-BINARY = os.path.abspath(os.environ["HIGHWATER"])
 APACHE = Apache(os.environ["APACHE_JARS"], os.environ["APACHE_CLASSES"], ["-XX:TieredStopAtLevel=1"])
 PARTITIONS = range(3)
 SETTINGS = {"tasks.max": 2, "topics": "orders", "sync.group.offsets.enabled": "true", "offset.lag.max": 10, "A->B.emit.heartbeats.enabled": "false",

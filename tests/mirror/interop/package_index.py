@@ -9,23 +9,20 @@ import collections
 import contextlib
 import os
 import re
-import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), folder) for folder in ("..", "../clients", "../../support")]
-
-import corpus  # noqa: E402
-from sites import PASSWORD, READERS, Position, Sites, Writer, addresses, content, run  # noqa: E402
-
-import damage  # noqa: E402
-from clusters import Cluster, placements_of  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from kafka_wire import Connection, delete_records  # noqa: E402
-from mirror_appends import create_topic  # noqa: E402
-from servers import Apache  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness import corpus
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.faults import damage
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, delete_records
+from tests.harness.wire.mirror_appends import create_topic
+from tests.mirror.interop.sites import PASSWORD, READERS, Position, Sites, Writer, addresses, content, run
 
 BEGUN = time.monotonic()
 ASSIGNMENT = [[2, 1], [1, 2], [2, 1]]
@@ -213,7 +210,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         folder = arguments.folder or stack.enter_context(tempfile.TemporaryDirectory())
         index = corpus.build(folder, arguments.records)
-        sites = Sites(folder, os.environ["HIGHWATER"], apache, stack)
+        sites = Sites(folder, BINARY, apache, stack)
         moved, standby = mirrors = [Mirror(sites, name, index, stack) for name in ("moved", "standby")]
         with ThreadPoolExecutor() as pool:
             list(pool.map(Mirror.prepare_source, mirrors))

@@ -2,16 +2,16 @@
 # Mirrors from, to and beside Apache Kafka. Needs Java 17, Maven, Go and kcat.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-here=tests/interop/mirror
+here=tests/mirror/interop
 export HIGHWATER=${HIGHWATER:-build/release/bin/highwater}
-if ! APACHE_JARS=$(tests/support/apache/jars.sh); then
+if ! APACHE_JARS=$(tests/harness/apache/jars.sh); then
   echo "mirrors: NOT RUN, Apache Kafka could not be downloaded"
   exit 0
 fi
 export APACHE_JARS APACHE_CLASSES=build/interop/mirror
 mkdir -p $APACHE_CLASSES
 javac -nowarn -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/Mirror{Reader,Writer}.java
-python3 $here/apache_nodes_test.py
-python3 $here/package_index.py
+python3 -m tests.mirror.interop.apache_nodes_test
+python3 -m tests.mirror.interop.package_index
 javac -nowarn -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/TranslateOffsets.java
-python3 $here/mirror_maker_turns_test.py
+python3 -m tests.mirror.interop.mirror_maker_turns_test

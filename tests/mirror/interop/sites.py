@@ -8,16 +8,15 @@ import subprocess
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-import catalogue
-
-import damage
-from certificates import RSA, Authority
-from clusters import Cluster
-from connect_api import cluster_settings
-from node import Node
-from servers import Apache, free_port
-from services import Service, write_properties
-from waiting import PATIENCE, until
+from tests.broker.interop.clients import catalogue
+from tests.harness.clusters import Cluster
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.faults import damage
+from tests.harness.node import Node
+from tests.harness.security.certificates import RSA, Authority
+from tests.harness.servers import Apache, free_port
+from tests.harness.services import Service, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PASSWORD = "reader-secret"
@@ -69,7 +68,7 @@ class Sites:
         self.folder, self.binary, self.apache = folder, os.path.abspath(binary), apache
         go = catalogue.build(catalogue.Client("mirror", "sarama and kafka-go", "1", catalogue.go, os.path.join(HERE, "go")))
         python = catalogue.build(next(client for client in catalogue.CLIENTS if client.name == "confluent_kafka_python"))[0]
-        self.readers = {"java": [*apache.java, "MirrorReader"], "librdkafka": [python, os.path.join(HERE, "rdkafka_reader.py")],
+        self.readers = {"java": [*apache.java, "MirrorReader"], "librdkafka": [python, "-m", "tests.mirror.interop.rdkafka_reader"],
                         "sarama": [*go, "sarama"], "kafka-go": [*go, "kafka-go"]}
         authority = Authority(os.path.join(folder, "ca"), RSA)
         self.source = Cluster(os.path.join(folder, "source"), binary, apache, {1: "apache", 2: "apache"}, BOTH_SIDES, roles={2: "broker"})

@@ -5,14 +5,14 @@ import re
 import struct
 import subprocess
 
-from connect_api import consume
-from group_client import Speaker, commit, find_coordinator
-from kafka_wire import Connection, leader_of, produce_when_led
-from node import Node
-from servers import Process
-from services import Http, write_properties
-from txn_client import read
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import consume
+from tests.harness.node import Node
+from tests.harness.servers import Process
+from tests.harness.services import Http, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker, commit, find_coordinator
+from tests.harness.wire.kafka_wire import Connection, leader_of, produce_when_led
+from tests.harness.wire.txn_client import read
 
 OFFSET_FETCH = 9
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "highwater.cores": 1}

@@ -8,8 +8,8 @@ import threading
 import time
 import zlib
 
-from group_client import Value, apis
-from messages import Reader, Writer
+from tests.harness.wire.group_client import Value, apis
+from tests.harness.wire.messages import Reader, Writer
 
 FETCH, LIST_OFFSETS, METADATA, LIST_GROUPS, API_VERSIONS, EPOCH_END, DESCRIBE_CONFIGS = 1, 2, 3, 16, 18, 23, 32
 VERSIONS = {FETCH: 11, LIST_OFFSETS: 5, METADATA: 8, LIST_GROUPS: 2, API_VERSIONS: 2, EPOCH_END: 3, DESCRIBE_CONFIGS: 2}

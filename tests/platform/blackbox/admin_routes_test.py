@@ -3,10 +3,9 @@
 import json
 import unittest
 
-from harness import BINARY
-
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class AdminRoutes(unittest.TestCase):

@@ -6,7 +6,8 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.paths import BINARY
 
 SERVICES = BINARY + "-services"
 

@@ -8,12 +8,12 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import BINARY, run
-
-from servers import free_ports
-from services import Http, services_program
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import free_ports
+from tests.harness.services import Http, services_program
+from tests.harness.waiting import PATIENCE, until
 
 
 def is_running(pid):
@@ -51,7 +51,7 @@ class DevServices(DocTest):
     def test_every_service_gets_ready_without_creating_a_topic(self):
         node, urls = self.start()
         self.assertLess(node.output.index("Highwater is ready"), node.output.index("is listening on"))
-        page = (Path(__file__).parents[2] / "docs/services.md").read_text(encoding="utf-8")
+        page = (DOCS / "services.md").read_text(encoding="utf-8")
         for url in urls:
             until(PATIENCE, url, lambda url=url: Http(url).get("/readyz").status == 200)
             self.shell(re.search(r"```sh\n([^`]*)", page)[1].replace("http://localhost:8081", url))

@@ -6,15 +6,23 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import BINARY
-
-from company import SCRAM, Company, directory_entries, installed_packages
-from company_scenes import GUARDED, PATIENT_BROKER, PATIENT_SERVICE, PEOPLE, TEAMS, Departure, eventually, served_beside_waiting_users
-from connect_api import cluster_settings, create, status, wait_for_states
-from ldap_server import SLAPD, user_dn
-from sasl_client import jaas
-from schema_registry import ok, record, register
-from waiting import PATIENCE
+from tests.harness.connect.connect_api import cluster_settings, create, status, wait_for_states
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.security.ldap_platform import SCRAM, Company, directory_entries, installed_packages
+from tests.harness.security.ldap_server import SLAPD, user_dn
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.sasl_client import jaas
+from tests.platform.support.ldap_scenarios import (
+    GUARDED,
+    PATIENT_BROKER,
+    PATIENT_SERVICE,
+    PEOPLE,
+    TEAMS,
+    Departure,
+    eventually,
+    served_beside_waiting_users,
+)
 
 QUICK = {"ldap.refresh.interval.ms": 200, "highwater.ldap.cache.ms": 0, "connection.failed.authentication.delay.ms": 0} | PATIENT_BROKER
 OAUTH = "listener.name.sasl_ssl.oauthbearer."

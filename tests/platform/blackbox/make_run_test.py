@@ -6,12 +6,11 @@ import signal
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BUILD
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
-from services import Http
-from waiting import PATIENCE, until
-
-BUILD = Path(BINARY).parents[1]
 CONTROLLED_BUILD = """#!/bin/sh
 [ "$2" = highwater ] && exit 0
 echo $$ > {folder}/build.pid

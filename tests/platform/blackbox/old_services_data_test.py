@@ -11,20 +11,19 @@ settings below and without login:
 
 import contextlib
 import json
-import os
 import shutil
 import struct
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.connect.connect_api import append, cluster_settings, consume, lines_in, produce, wait_for_lines, wait_for_states
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, FIXTURES
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
-from connect_api import append, cluster_settings, consume, lines_in, produce, wait_for_lines, wait_for_states
-from node import Node
-from services import Platform
-from waiting import PATIENCE, until
-
-FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "fixtures", "services_format_1")
+FIXTURE = FIXTURES / "services_format_1"
 # Neither records nor offsets expire, however old the fixture is.
 BROKER = {"log.retention.ms": -1, "offsets.retention.minutes": 2**31 - 1,
           "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}

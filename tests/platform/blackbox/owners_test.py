@@ -9,12 +9,11 @@ import struct
 import unittest
 from pathlib import Path
 
-from harness import BINARY
-from teams_test import BROKER, PREFIXED, copy, eventually, stream
-
-from connect_api import append, cluster_settings, create, lines_in, status, wait_for_lines, wait_for_states
-from schema_registry import ok, record, register
-from services import Platform
+from tests.harness.connect.connect_api import append, cluster_settings, create, lines_in, status, wait_for_lines, wait_for_states
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform
+from tests.platform.blackbox.teams_test import BROKER, PREFIXED, copy, eventually, stream
 
 LOGIN = {"highwater.login.cache.ms": 200}
 ROUTER = "org.apache.kafka.connect.transforms.RegexRouter"

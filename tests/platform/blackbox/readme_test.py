@@ -1,17 +1,15 @@
-"""The README's commands and their output, against a node on a free port. tests/docs/readme_test.py covers `make run`."""
+"""The README's commands and their output, against a node on a free port. tests/platform/docs/readme_test.py covers `make run`."""
 
 import re
 import time
 import unittest
-from pathlib import Path
 
-from doc_runner import DocTest
-from harness import run
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.cpu_time import WALL_CLOCK
+from tests.harness.paths import DOCS, ROOT
 
-from cpu_time import WALL_CLOCK
-
-TREE = Path(__file__).parents[2]
-README = (TREE / "README.md").read_text(encoding="utf-8")
+README = (ROOT / "README.md").read_text(encoding="utf-8")
 FIRST_MINUTE = 60  # seconds from the start of the node until a group has read the first record
 
 
@@ -31,10 +29,10 @@ class Readme(DocTest):
         self.assertEqual(re.findall(r"`(?:make|sudo|python3|kcat|\S*highwater|\S*kafka-[a-z-]+) [^`]*`", README), [])
 
     def test_every_page_is_linked(self):
-        self.assertEqual([page.name for page in (TREE / "docs").glob("*.md") if f"(docs/{page.name}" not in README], [])
+        self.assertEqual([page.name for page in DOCS.glob("*.md") if f"(docs/{page.name}" not in README], [])
 
     def test_the_guides_name_only_subcommands_that_exist(self):
-        text = README + "".join((TREE / "docs" / page).read_text(encoding="utf-8") for page in ("operations.md", "takeover.md"))
+        text = README + "".join((DOCS / page).read_text(encoding="utf-8") for page in ("operations.md", "takeover.md"))
         named = set(re.findall(r"highwater ([a-z][a-z-]*)", text))
         self.assertLessEqual({"dev", "format", "server", "init"}, named)
         self.assertLessEqual(named, set(re.findall(r"(?m)^  ([a-z0-9-]+) ", run("--help").stdout)))

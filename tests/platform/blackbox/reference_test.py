@@ -5,18 +5,17 @@ import sys
 import unittest
 from pathlib import Path
 
-from harness import BINARY, NodeTest
-
-TREE = Path(__file__).resolve().parents[2]
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY, DOCS, ROOT
 
 
 class Reference(NodeTest):
     maxDiff = None
 
     def test_no_page_is_outdated(self):
-        subprocess.run([sys.executable, "-B", TREE / "build_support/reference/generate.py", BINARY, self.folder], check=True)
+        subprocess.run([sys.executable, "-B", "-m", "build_support.reference.generate", BINARY, self.folder], cwd=ROOT, check=True)
         fresh, stored = ({page.name: page.read_text(encoding="utf-8").splitlines() for page in folder.iterdir()}
-                         for folder in (Path(self.folder), TREE / "docs/reference"))
+                         for folder in (Path(self.folder), DOCS / "reference"))
         self.assertEqual(sorted(stored), sorted(fresh))
         for name, lines in fresh.items():
             with self.subTest(name):

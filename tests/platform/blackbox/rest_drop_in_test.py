@@ -5,13 +5,12 @@ import os
 import unittest
 from typing import Any
 
-from harness import BINARY
-from rest_test import ProxyTest, b64, v2
-
-from connect_api import SINK, cluster_settings, create, wait_for_lines
-from schema_registry import record
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import SINK, cluster_settings, create, wait_for_lines
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import record
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.rest.blackbox.rest_test import ProxyTest, b64, v2
 
 
 class DropIn(ProxyTest):

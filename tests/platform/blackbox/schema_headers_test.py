@@ -4,10 +4,9 @@ import unittest
 import uuid
 from typing import Any
 
-from rest_test import ProxyTest, b64, v2
-
-from schema_registry import record
-from waiting import PATIENCE, until
+from tests.harness.schema_registry import record
+from tests.harness.waiting import PATIENCE, until
+from tests.rest.blackbox.rest_test import ProxyTest, b64, v2
 
 
 class SchemaHeaders(ProxyTest):

@@ -4,11 +4,10 @@ import signal
 import tempfile
 import unittest
 
-from harness import BINARY
-
-from clusters import Cluster
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.clusters import Cluster
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class Failover(unittest.TestCase):

@@ -8,12 +8,11 @@ import time
 import unittest
 from contextlib import closing
 
-from harness import BINARY
-
-from connect_api import cluster_settings
-from schema_registry import ok, record, register
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 OAUTH = "listener.name.sasl_ssl.oauthbearer."
 BROKER = {

@@ -7,11 +7,10 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import BINARY
-
-from schema_registry import ok, record, register
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 LIMIT = 48 << 20
 CAP = {"highwater.http.max.memory.bytes": LIMIT}

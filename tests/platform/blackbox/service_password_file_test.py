@@ -10,11 +10,10 @@ from contextlib import closing
 from pathlib import Path
 from unittest import mock
 
-from harness import BINARY
-
-from connect_api import cluster_settings
-from services import Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 CONNECT_PACKAGE = "org.apache.kafka.connect.rest.basic.auth.extension"
 

@@ -16,14 +16,13 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import BINARY
-from page_runner import commands_of
-from rights_matrix import MATRIX, OFFSETS, OWNER, SCHEMA, sink
-
-from connect_api import cluster_settings, create, lines_in, wait_for_states
-from schema_registry import ok, record, register
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.cases.page_runner import commands_of
+from tests.harness.connect.connect_api import cluster_settings, create, lines_in, wait_for_states
+from tests.harness.paths import BINARY, ROOT
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.security.rights_matrix import MATRIX, OFFSETS, OWNER, SCHEMA, sink
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 COMMANDS = "_confluent-ksql-default__command_topic"
@@ -125,7 +124,7 @@ class TwoTeams(unittest.TestCase):
         for verb, service in self.services.items():
             with self.subTest(verb):
                 self.assertEqual({call.route for call in MATRIX[verb]}, set(re.findall(r"Route (\S+ /[^\s\"]*)", service.output)))
-        header = (Path(__file__).parents[2] / "src/services/sql/syntax/statement.h").read_text()
+        header = (ROOT / "src/sql/syntax/statement.h").read_text()
         kinds = re.findall(r"(?m)^  (\w+),", header.split("enum class StatementKind")[1].split("};")[0])
         self.assertEqual({call.statement for call in MATRIX["sql-server"]} - {""}, set(kinds))
 

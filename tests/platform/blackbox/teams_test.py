@@ -11,11 +11,10 @@ import time
 import unittest
 from contextlib import closing
 
-from harness import BINARY
-
-from schema_registry import ok, record, register
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
           "connection.failed.authentication.delay.ms": 0}

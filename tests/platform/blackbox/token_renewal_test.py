@@ -1,5 +1,5 @@
 """On a cluster with only OAuth and short tokens, the clients of the registry, streams and long operations outlast their tokens.
-tests/interop/oauth has the long form."""
+tests/platform/interop/oauth has the long form."""
 
 import json
 import os
@@ -8,16 +8,14 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY
+from tests.harness.connect.connect_api import SINK, cluster_settings, create, status, wait_for_lines
+from tests.harness.connect.mirrors import Mirror
+from tests.harness.paths import BINARY, BUILD
+from tests.harness.security.oauth_platform import AVRO, INHERIT, Lines, Pipeline, ShortTokens, prefixed
+from tests.harness.security.openid_provider import Browser
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
-from connect_api import SINK, cluster_settings, create, status, wait_for_lines
-from mirrors import Mirror
-from oauth_platform import AVRO, INHERIT, Lines, Pipeline, ShortTokens, prefixed
-from openid_provider import Browser
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
-
-BUILD = os.environ.get("HIGHWATER_BUILD") or os.path.dirname(os.path.dirname(BINARY))
 DELIMITED = {"Accept": "application/vnd.ksqlapi.delimited.v1"}
 BULK = 16_000  # records of 1 kB: more than the sockets hold
 COUNT = "SELECT COUNT(*) FROM packages EMIT CHANGES;"

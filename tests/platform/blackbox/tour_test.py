@@ -9,20 +9,18 @@ import sys
 import unittest
 from pathlib import Path
 
-from page_runner import PageTest, commands_of
-
-from services import Http
-from waiting import PATIENCE, until
-
-DOWNLOADS = Path(__file__).parents[1] / "interop/connect"
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.paths import DOCS, ROOT
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 
 def duckdb_folder():
     """DuckDB's program is downloaded once, unless it is installed. None if that fails."""
     if program := shutil.which("duckdb"):
         return Path(program).parent
-    fetch = "import downloads; print(downloads.installed('duckdb-cli'))"
-    done = subprocess.run(["timeout", "120", sys.executable, "-Bc", fetch], cwd=DOWNLOADS, capture_output=True, text=True, check=False)
+    fetch = "from tests.harness import downloads; print(downloads.installed('duckdb-cli'))"
+    done = subprocess.run(["timeout", "120", sys.executable, "-Bc", fetch], cwd=ROOT, capture_output=True, text=True, check=False)
     return None if done.returncode else Path(done.stdout.splitlines()[-1], "duckdb_cli")
 
 
@@ -58,7 +56,7 @@ class Tour(PageTest):
 
     def rows_of_the_last_step(self):
         """It reads the table from the beginning. A second package is newer than all other changes, so its row ends the result."""
-        (query,) = re.findall(r"`(SELECT .* EMIT CHANGES);`", (Path(__file__).parents[2] / "docs/tour.md").read_text(encoding="utf-8"))
+        (query,) = re.findall(r"`(SELECT .* EMIT CHANGES);`", (DOCS / "tour.md").read_text(encoding="utf-8"))
         with Http(self.urls[8088]).open("POST", "/query", {"ksql": f"{query} LIMIT 2;"}) as response:
             package = {"name": "rice", "version": "1", "section": "food", "installed_kib": 1}
             self.assertEqual(Http(self.urls[8082]).post("/events/packages?key_field=name", package).status, 200)

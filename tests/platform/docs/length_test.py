@@ -1,9 +1,9 @@
 """The handwritten manual stays short enough to be read."""
 
 import unittest
-from pathlib import Path
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
+from tests.harness.paths import DOCS
+
 WORDS_MAX = 50_000
 
 

@@ -1,15 +1,13 @@
 """Every link of the documentation leads to a file and a heading, in the source tree and as installed."""
 
 import re
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-TREE = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TREE / "packaging"))
+from tests.harness.paths import ROOT, load_script
 
-from manual import LINK, copy_manual  # noqa: E402
+manual = load_script("packaging/manual.py")
 
 
 def anchors_of(page):
@@ -20,7 +18,7 @@ def anchors_of(page):
 def dead_links(pages):
     dead = []
     for page in pages:
-        for link in LINK.finditer(page.read_text(encoding="utf-8")):
+        for link in manual.LINK.finditer(page.read_text(encoding="utf-8")):
             if link["path"] is None or ":" in link["path"]:
                 continue
             target = page.parent / link["path"] if link["path"] else page
@@ -33,14 +31,14 @@ class Links(unittest.TestCase):
     maxDiff = None
 
     def test_in_the_source_tree(self):
-        self.assertEqual(dead_links([*TREE.glob("*.md"), *TREE.glob("docs/**/*.md"), TREE / "tests/README.md"]), [])
+        self.assertEqual(dead_links([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "tests/README.md"]), [])
 
     def test_in_the_package_and_the_archive(self):
         for is_archive in (False, True):
             with tempfile.TemporaryDirectory() as folder:
-                copy_manual(Path(folder), is_archive)
+                manual.copy_manual(Path(folder), is_archive)
                 pages = list(Path(folder).rglob("*.md"))
-                self.assertEqual(len(pages), len(list(TREE.glob("docs/**/*.md"))) + 3)
+                self.assertEqual(len(pages), len(list(ROOT.glob("docs/**/*.md"))) + 3)
                 self.assertLessEqual({"README.md", "CHANGELOG.md", "SECURITY.md"}, {page.name for page in Path(folder).iterdir()})
                 self.assertEqual(dead_links(pages), [])
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every command line of the README runs: `readme_test.py ROOT`.
 
 `make run` is started for real and left running while the other lines run against it; `make test` is what this test is
@@ -12,9 +11,7 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
-from servers import wait_for_port  # noqa: E402
+from tests.harness.servers import wait_for_port
 
 LINE_SECONDS = 240
 

@@ -1,4 +1,4 @@
-"""What company_logins_test.py runs in small and tests/interop/company in full."""
+"""What ldap_services_test.py runs in small and tests/platform/interop/ldap in full."""
 
 import collections
 import json
@@ -7,10 +7,10 @@ import time
 import unittest
 from contextlib import ExitStack, closing
 
-from company import basic
-from connect_api import create, lines_in, status, wait_for_states
-from schema_registry import ok, record, register
-from waiting import PATIENCE, until
+from tests.harness.connect.connect_api import create, lines_in, status, wait_for_states
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.security.ldap_platform import basic
+from tests.harness.waiting import PATIENCE, until
 
 # A route of each service that needs a right on the topics of team a.
 GUARDED = {"registry": "/subjects/a.packages-value/versions", "rest": "/topics/a.packages/partitions", "connect": "/connectors/a.sink",

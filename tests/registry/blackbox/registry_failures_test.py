@@ -12,13 +12,12 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import BINARY
-
-from clusters import CONTROLLER, Cluster, placement_of
-from schema_registry import dump, ok, record, register
-from servers import Apache
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import dump, ok, record, register
+from tests.harness.servers import Apache
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 SCHEMAS, SUBJECTS = 100, 10
 BROKER_SETTINGS = {"min.insync.replicas": "2", "transaction.state.log.num.partitions": "1", "log.cleaner.backoff.ms": "100",

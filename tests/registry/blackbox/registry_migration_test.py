@@ -4,11 +4,10 @@ import json
 import unittest
 from typing import Any
 
-from harness import BINARY
-
-from schema_registry import ok, record, register
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 V1, V2 = record(id="long"), record(id="long", note=("string", ""))
 # Made with Tink's Python library: a keyset under the secret "open sesame", and "s3cret" under its key.

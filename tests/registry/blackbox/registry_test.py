@@ -10,13 +10,12 @@ import unittest
 import uuid
 from pathlib import Path
 
-from harness import BINARY
-
-import txn_client
-from group_client import Speaker
-from schema_registry import dump, ok, quoted, record, register
-from services import Platform, services_program
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY, DOCS, ROOT
+from tests.harness.schema_registry import dump, ok, quoted, record, register
+from tests.harness.services import Platform, services_program
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.group_client import Speaker
 
 V1, V2, BROKEN = record(id="long"), record(id="long", note=("string", "")), record(id="long", total="double")
 ADDRESS = 'syntax = "proto3"; package shop; message Address { string city = 1; }'
@@ -409,7 +408,7 @@ class Command(RegistryTest):
         self.assertIn("right service", self.platform.command("schema", "list", "--url", self.registry.url + "/other").stderr)
 
     def test_the_manual_runs_as_written(self):
-        page = (Path(__file__).parents[2] / "docs/registry.md").read_text(encoding="utf-8")
+        page = (DOCS / "registry.md").read_text(encoding="utf-8")
         script = "".join(re.findall(r"```sh\n([^`]*)```", page)).replace("http://localhost:8081", self.registry.url)
         script = f'highwater() {{ "{services_program(BINARY, "schema")}" "$@"; }}\n{script}'
         done = subprocess.run(["bash", "-ec", script], cwd=self.platform.folder, capture_output=True, text=True, timeout=PATIENCE,
@@ -419,7 +418,7 @@ class Command(RegistryTest):
         self.assertEqual(self.get("/subjects/legacy-value/versions/3")["id"], 1000)
 
     def test_the_sample_file_has_no_key_without_effect(self):
-        sample = (Path(__file__).parents[2] / "packaging/registry.properties").read_text(encoding="utf-8")
+        sample = (ROOT / "packaging/registry.properties").read_text(encoding="utf-8")
         settings = dict(re.findall(r"^([\w.]+)=(.*)", sample, re.M))
         del settings["listeners"], settings["kafkastore.bootstrap.servers"]
         self.assertNotIn("no effect", self.start(settings).output)

@@ -12,23 +12,21 @@ import uuid
 from collections.abc import Sequence
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from typing import Any
 
-from harness import BINARY
-
-from access_control import fetch_request, fetched, produce_request, succeed, topics_request
-from group_client import Speaker
-from keyed_records import Record, batch_of, records_in
-from monitoring import Scrape
-from node import Node
-from schema_registry import ok, record, register
-from servers import free_port
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.monitoring import Scrape
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.schema_registry import ok, record, register
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import fetch_request, fetched, produce_request, succeed, topics_request
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.keyed_records import Record, batch_of, records_in
 
 NOT_ENOUGH_REPLICAS, INVALID_RECORD = 19, 87
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "schema-validation.md"
+PAGE = DOCS / "schema-validation.md"
 VALUES = {"confluent.value.schema.validation": "true"}
 
 

@@ -13,9 +13,8 @@ import pathlib
 import sys
 import uuid
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-from services import Http, Platform  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Http, Platform
 
 POLICIES = {"compatible": "STRICT", "compatible_lenient": "LENIENT"}
 
@@ -80,7 +79,7 @@ def check_folder(registry, folder):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=pathlib.Path)
-    parser.add_argument("--highwater", default=ROOT / "build/release/bin/highwater", help="starts a broker and a registry")
+    parser.add_argument("--highwater", default=BINARY, help="starts a broker and a registry")
     parser.add_argument("--url", help="a running registry instead; the subjects that are created stay there")
     arguments = parser.parse_args()
     with contextlib.ExitStack() as stack:

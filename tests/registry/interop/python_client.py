@@ -15,8 +15,7 @@ from google.protobuf import json_format
 action, url, kind, topic, extension, reference = sys.argv[1:]
 client = SchemaRegistryClient({"url": url})
 context = SerializationContext(topic, MessageField.VALUE)
-sys.path.insert(0, ".")
-Order = importlib.import_module("order_pb2").Order
+Order = importlib.import_module("order_pb2").Order  # generated into the working directory
 
 
 def serializer():

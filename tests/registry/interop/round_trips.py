@@ -13,12 +13,11 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from tests.harness.paths import ROOT
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
+
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "support"))
-
-from services import Platform  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
-
 FORMATS = {"AVRO": ("avsc", "shop.Address"), "JSON": ("json", "address.json"), "PROTOBUF": ("proto", "address.proto")}
 ORDERS = [{"id": number, "price": number / 8 + 0.1, "tags": ["", "größe 📦", 'a"\\\n'], "address": {"city": "東京" * 100, "zip": str(number)}}
           for number in (1, -1, 64, 2**31 - 1, -(2**31))]
@@ -37,8 +36,8 @@ def through_topic(bootstrap, topic, records):
 
 
 def main(binaries, tools):
-    clients = {"python": [sys.executable, HERE / "python_client.py"], "javascript": ["node", tools / "javascript/main.mjs"],
-               "go": [tools / "go_client"], "highwater": [binaries / "registry_client"]}
+    clients = {"python": ["env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "tests.registry.interop.python_client"],
+               "javascript": ["node", tools / "javascript/main.mjs"], "go": [tools / "go_client"], "highwater": [binaries / "registry_client"]}
     with Platform(binaries / "highwater") as platform:
         registry = platform.start("registry")
         folder = shutil.copytree(HERE / "schemas", os.path.join(platform.folder, "schemas"))

@@ -4,7 +4,7 @@
 set -euo pipefail
 schemas=${SCHEMAS:+$(realpath -e "$SCHEMAS")}
 cd "$(dirname "$0")/../../.."
-here=$PWD/tests/interop/registry
+here=$PWD/tests/registry/interop
 tools=$PWD/build/registry-interop
 binaries=$(dirname "$(realpath -m "${HIGHWATER:-build/release/bin/highwater}")")
 [ -n "${HIGHWATER:-}" ] || build_support/build.sh release highwater highwater-services registry_client
@@ -19,17 +19,17 @@ install_clients() {
 
 if install_clients; then
   go -C "$here/go" build -mod=readonly -o "$tools/go_client" .
-  "$tools/python/bin/python" "$here/round_trips.py" "$binaries" "$tools"
+  "$tools/python/bin/python" -m tests.registry.interop.round_trips "$binaries" "$tools"
   if [ -n "$schemas" ]; then
-    "$tools/python/bin/python" "$here/spellings.py" "$schemas" --highwater "$binaries/highwater"
+    "$tools/python/bin/python" -m tests.registry.interop.spellings "$schemas" --highwater "$binaries/highwater"
   else
     echo "NOT RUN: the spellings of schemas, because SCHEMAS names no folder"
   fi
 else
   echo "NOT RUN: the registry's round trips and the spellings of schemas, because a client could not be installed"
 fi
-if jars=$(tests/support/apache/jars.sh); then
-  HIGHWATER_APACHE_BROKERS=$jars python3 tests/blackbox/registry_failures_test.py
+if jars=$(tests/harness/apache/jars.sh); then
+  HIGHWATER_APACHE_BROKERS=$jars python3 -m tests.registry.blackbox.registry_failures_test
 else
   echo "NOT RUN: the registry on Apache's brokers"
 fi

@@ -22,9 +22,8 @@ import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-from services import Http, Platform  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Http, Platform
 
 TYPES = {".avsc": "AVRO", ".json": "JSON", ".proto": "PROTOBUF"}
 PROTO_TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\.?\d(?:[eE][+-]|[\w.])*|\w+|\S""", re.DOTALL)
@@ -256,7 +255,7 @@ class Check:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=pathlib.Path)
-    parser.add_argument("--highwater", default=ROOT / "build/release/bin/highwater", help="starts a broker and a registry")
+    parser.add_argument("--highwater", default=BINARY, help="starts a broker and a registry")
     parser.add_argument("--url", help="a running registry instead; the subjects that are created stay there")
     arguments = parser.parse_args()
     paths = sorted(path for path in arguments.folder.rglob("*") if path.suffix in TYPES)

@@ -4,11 +4,10 @@ import json
 import subprocess
 import unittest
 
-from harness import BINARY
-from page_runner import PageTest, commands_of
-
-from services import Http
-from waiting import PATIENCE
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.paths import BINARY
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE
 
 
 class RestPage(PageTest):

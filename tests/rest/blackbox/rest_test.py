@@ -8,11 +8,10 @@ import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import BINARY
-
-from servers import free_port
-from services import Platform
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [
     {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"], "default": None}]})

@@ -4,18 +4,15 @@ routes. Confluent's Python deserializer must read the same packages, in the new 
 import argparse
 import json
 import subprocess
-import sys
-from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-from services import Platform  # noqa: E402
-from waiting import PATIENCE  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
 TOPIC, PARTITIONS, BATCH = "packages", 3, 2000
 FIELDS = [{"name": "name", "type": "string"}, {"name": "version", "type": "string"}, {"name": "size", "type": "long"},
@@ -78,7 +75,7 @@ def in_order(packages):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     options = parser.parse_args()
     index = list(read_index())
     assert len(index) > 6 * BATCH, "the package index is missing: run apt-get update"

@@ -6,11 +6,13 @@ import json
 import os
 import subprocess
 
+from tests.harness.paths import built_program
+
 # In the order of parquet::Kind.
 KINDS = "boolean int8 int16 int32 int64 float32 float64 decimal date time timestamp string enum json binary fixed uuid struct list map".split()
 UNITS = ["ms", "us", "ns"]
 CODECS = {"none": 0, "snappy": 1, "gzip": 2, "zstd": 6}
-PROGRAM = os.environ.get("HIGHWATER_PARQUET_WRITE", "build/release/bin/parquet_write")
+PROGRAM = os.environ.get("HIGHWATER_PARQUET_WRITE", built_program("parquet_write"))
 
 
 @dataclasses.dataclass

@@ -16,15 +16,12 @@ import math
 import os
 import random
 import struct
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../connect"))
+from tests.harness import downloads
+from tests.serde.interop.parquet_files import CODECS, KINDS, UNITS, Node, write
 
-import downloads  # noqa: E402
-from parquet_files import CODECS, KINDS, UNITS, Node, write  # noqa: E402
-
-sys.path.insert(0, downloads.installed("lake-readers"))
+downloads.make_importable("lake-readers", first=True)
 
 import duckdb  # noqa: E402
 import pyarrow as pa  # noqa: E402

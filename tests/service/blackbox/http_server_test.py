@@ -6,11 +6,10 @@ import subprocess
 import threading
 import unittest
 
-from harness import BINARY
-
-from servers import free_port
-from services import Platform, Service
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Platform, Service
+from tests.harness.waiting import PATIENCE, until
 
 
 class HttpServer(unittest.TestCase):

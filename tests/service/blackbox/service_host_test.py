@@ -10,11 +10,10 @@ import time
 import unittest
 from contextlib import closing
 
-from harness import BINARY
-
-from servers import free_port
-from services import Http, Platform, write_properties
-from waiting import PATIENCE, until
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.services import Http, Platform, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 
 def unsigned_token(subject, lifetime):

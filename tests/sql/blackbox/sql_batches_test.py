@@ -2,10 +2,9 @@
 
 import unittest
 
-from sql_results import ResultsTest
-from sql_server_test import EARLIEST
-
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.sql.blackbox.sql_results import ResultsTest
+from tests.sql.blackbox.sql_server_test import EARLIEST
 
 START = 1_700_000_000_000
 

@@ -6,12 +6,11 @@ import unittest
 from collections import Counter
 from pathlib import Path
 
-from sql_results import MINUTE, ResultsTest, table
-from sql_server_test import EARLIEST, eventually, stream
-
-from group_client import Speaker
-from keyed_records import murmur2
-from txn_client import Producer
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.keyed_records import murmur2
+from tests.harness.wire.txn_client import Producer
+from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
+from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
 
 START = 1_700_000_040_000
 LOOKUP = "SELECT o.k AS k, o.v AS v, p.v AS price FROM {} o LEFT JOIN {} p ON o.k = p.k"

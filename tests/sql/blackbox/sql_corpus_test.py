@@ -5,13 +5,12 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import BINARY
+from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.paths import BINARY, FIXTURES
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE
 
-from connect_api import cluster_settings
-from services import Platform
-from waiting import PATIENCE
-
-CORPUS = (Path(__file__).parents[1] / "fixtures/sql/corpus/server.sql").read_text(encoding="utf-8")
+CORPUS = (FIXTURES / "sql/corpus/server.sql").read_text(encoding="utf-8")
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
 

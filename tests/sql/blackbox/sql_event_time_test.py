@@ -8,10 +8,9 @@ import time
 import unittest
 from collections import Counter, defaultdict
 
-from sql_server_test import EARLIEST, eventually
-from sql_topics import TopicsTest
-
-from kafka_wire import Connection, produce_when_led
+from tests.harness.wire.kafka_wire import Connection, produce_when_led
+from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
+from tests.sql.blackbox.sql_topics import TopicsTest
 
 RECORDS = int(os.environ.get("RECORDS", "12000"))
 PARTITIONS = 12

@@ -7,10 +7,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import BINARY
-from sql_server_test import NUMBERS, SqlTest, eventually, stream
-
-from services import write_properties
+from tests.harness.paths import BINARY
+from tests.harness.services import write_properties
+from tests.sql.blackbox.sql_server_test import NUMBERS, SqlTest, eventually, stream
 
 COUNT = "CREATE TABLE {0}_n AS SELECT k, COUNT(*) AS n FROM {0} GROUP BY k;"
 SUM = "CREATE TABLE {0}_sum AS SELECT k, SUM(v) AS n FROM {0} GROUP BY k;"

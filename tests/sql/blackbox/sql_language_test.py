@@ -6,11 +6,11 @@ import re
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import run
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.paths import DOCS, FIXTURES
 
-TREE = Path(__file__).resolve().parents[2]
-PAGE = (TREE / "docs/sql-testing.md").read_text()
+PAGE = (DOCS / "sql-testing.md").read_text()
 EXAMPLE = re.search(r"(?s)```json\n(.*?)```", PAGE)[1]
 CASE = json.loads(EXAMPLE)["tests"][0]
 
@@ -24,7 +24,7 @@ class SqlLanguage(DocTest):
         return done.stdout
 
     def test_the_query_cases_pass(self):
-        done = run("sql", "test", *map(str, (TREE / "tests/fixtures/sql").glob("*.json")))
+        done = run("sql", "test", *map(str, (FIXTURES / "sql").glob("*.json")))
         self.assertEqual([line for line in done.stdout.splitlines() if not line.startswith("PASS\t")], [])
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertGreater(done.stdout.count("PASS\t"), 20)
@@ -36,7 +36,7 @@ class SqlLanguage(DocTest):
             self.assertEqual(self.shell(command), "PASS\trevenue.json\trevenue per customer\n")
 
     def test_the_statements_of_the_manual_are_valid(self):
-        statements = re.findall(r"(?s)```sql\n(.*?)```", (TREE / "docs/sql.md").read_text())
+        statements = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / "sql.md").read_text())
         self.assertRegex(self.verdict({"name": "manual", "statements": statements}), "^PASS")
 
     def test_a_wrong_expectation_fails(self):

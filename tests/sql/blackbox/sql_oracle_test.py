@@ -1,12 +1,11 @@
-"""Seeded queries on the live SQL server give PostgreSQL's results. tests/interop/sql/oracle.py runs more, and repeats one."""
+"""Seeded queries on the live SQL server give PostgreSQL's results. tests/sql/interop/oracle.py runs more, and repeats one."""
 
 import unittest
 
-from harness import BINARY
-
-from postgres import PROGRAMS, Postgres
-from sql_oracle.chains import Chain, run_together
-from sql_oracle.scenario import Arrival, Scenario
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.sql.oracle.chains import Chain, run_together
+from tests.sql.oracle.scenario import Arrival, Scenario
 
 
 @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")

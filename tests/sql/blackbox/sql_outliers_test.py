@@ -5,12 +5,11 @@ import struct
 import time
 import unittest
 
-from sql_event_time_test import HOUR, RECORDS, WINDOW, counts, ten_days
-from sql_server_test import EARLIEST, eventually
-from sql_statements_test import table
-from sql_topics import TopicsTest
-
-from kafka_wire import Connection, crc32c, produce_when_led, record_batch, string
+from tests.harness.wire.kafka_wire import Connection, crc32c, produce_when_led, record_batch, string
+from tests.sql.blackbox.sql_event_time_test import HOUR, RECORDS, WINDOW, counts, ten_days
+from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
+from tests.sql.blackbox.sql_statements_test import table
+from tests.sql.blackbox.sql_topics import TopicsTest
 
 
 def open_transaction(connection, topic):

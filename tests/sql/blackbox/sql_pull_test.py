@@ -2,10 +2,9 @@
 
 import unittest
 
-from sql_results import ResultsTest, table
-from sql_server_test import eventually, stream
-
-from keyed_records import murmur2
+from tests.harness.wire.keyed_records import murmur2
+from tests.sql.blackbox.sql_results import ResultsTest, table
+from tests.sql.blackbox.sql_server_test import eventually, stream
 
 
 class Pull(ResultsTest):

@@ -4,10 +4,9 @@ import collections
 import random
 import unittest
 
-from sql_results import MINUTE, ResultsTest, table
-from sql_server_test import EARLIEST, eventually, stream
-
-from keyed_records import murmur2
+from tests.harness.wire.keyed_records import murmur2
+from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
+from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
 
 WINDOW = "WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 10 SECONDS)"
 ONE = {"v": 1}

@@ -14,12 +14,11 @@ import time
 import unittest
 from pathlib import Path
 
-from doc_runner import DocTest
-from harness import BINARY
-
-from relay import Relay
-from services import Platform, services_program, write_properties
-from waiting import PATIENCE, until
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.services import Platform, services_program, write_properties
+from tests.harness.waiting import PATIENCE, until
 
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 EARLIEST = {"auto.offset.reset": "earliest"}
@@ -269,7 +268,7 @@ class Queries(SqlTest):
 class Shell(SqlTest):
     def test_the_manual(self):
         self.start()
-        page = (Path(__file__).parents[2] / "docs/sql-server.md").read_text().replace("http://localhost:8088", self.sql.url)
+        page = (DOCS / "sql-server.md").read_text().replace("http://localhost:8088", self.sql.url)
         first, script, api = (self.shell(f"export HIGHWATER_SQL_URL={self.sql.url}\n{commands}")
                               for commands in re.findall(r"(?s)```sh\n(.*?)```", page))
         self.assertIn(" TOTAL\n-------\n 5\n(1 row)\n", first)

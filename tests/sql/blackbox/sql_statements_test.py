@@ -8,9 +8,8 @@ import struct
 import unittest
 from pathlib import Path
 
-from sql_server_test import EARLIEST, SqlTest, eventually, stream
-
-from waiting import PATIENCE
+from tests.harness.waiting import PATIENCE
+from tests.sql.blackbox.sql_server_test import EARLIEST, SqlTest, eventually, stream
 
 
 def table(name, partitions, key="k STRING PRIMARY KEY", formats="VALUE_FORMAT='JSON'"):

@@ -4,8 +4,8 @@ import http.client
 import json
 import unittest
 
-from sql_server_test import eventually, stream
-from sql_topics import COUNT, TopicsTest
+from tests.sql.blackbox.sql_server_test import eventually, stream
+from tests.sql.blackbox.sql_topics import COUNT, TopicsTest
 
 
 class WhileRunning(TopicsTest):

@@ -9,19 +9,17 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "support")]
-
-import corpus  # noqa: E402
-from clusters import Cluster, placements_of  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from servers import Apache  # noqa: E402
-from services import Platform  # noqa: E402
-from waiting import until  # noqa: E402
+from tests.harness import corpus
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.paths import BINARY
+from tests.harness.servers import Apache
+from tests.harness.services import Platform
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection
 
 BROKER = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "min.insync.replicas": "2",
           "default.replication.factor": "3", "group.initial.rebalance.delay.ms": "0"}
@@ -155,7 +153,7 @@ class Run:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--jars", help="run on Apache Kafka's brokers")
     parser.add_argument("--packages", type=int, help="default: all")
     options = parser.parse_args()

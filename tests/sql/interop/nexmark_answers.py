@@ -2,20 +2,17 @@
 
 import argparse
 import sys
-from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[3] / "bench"))
-
-from nexmark_lab import Lab, start_query  # noqa: E402
-from nexmark_queries import QUERIES  # noqa: E402
-
-from services import Platform  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from bench.sql.nexmark_lab import Lab, start_query
+from bench.sql.nexmark_queries import QUERIES
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--queries", nargs="+", choices=QUERIES, default=list(QUERIES), metavar="QUERY")
     parser.add_argument("--events", type=int, default=20_000)
     parser.add_argument("--seed", type=int, default=1)

@@ -4,13 +4,11 @@ with --chains one chain of up to four."""
 import argparse
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-from postgres import Postgres  # noqa: E402
-from sql_oracle.chains import Chain, run_together  # noqa: E402
-from sql_oracle.scenario import Arrival, Outcome, Scenario  # noqa: E402
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.sql.oracle.chains import Chain, run_together
+from tests.sql.oracle.scenario import Arrival, Outcome, Scenario
 
 # A tenth runs under crashes.
 ARRIVALS = [Arrival.BACKLOG, Arrival.PAUSED, Arrival.SKEWED] * 2 + [Arrival.BACKLOG, Arrival.PAUSED, Arrival.LIVE, Arrival.CRASHES]
@@ -29,7 +27,7 @@ def run(options: argparse.Namespace, database: Postgres) -> Iterator[tuple[Scena
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seed", type=int, default=0, help="the first")
     parser.add_argument("--seeds", type=int, default=1, help="how many")
     parser.add_argument("--arrival", type=Arrival, metavar="|".join(each.value for each in Arrival), help="default: by the seed")

@@ -5,19 +5,17 @@ import argparse
 import re
 import shutil
 import sys
-from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "support")]
-
-import corpus  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from services import Platform  # noqa: E402
-from sql_oracle.batch import batch_results  # noqa: E402
-from sql_oracle.deployment import BROKER, EXACTLY_ONCE, Deployment  # noqa: E402
-from sql_oracle.model import MARKER, SECOND, START, Column, Query, Row, Source, Type  # noqa: E402
-from sql_oracle.results import Values  # noqa: E402
-from sql_oracle.scenario import SHORT_SESSIONS  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness import corpus
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.sql.oracle.batch import batch_results
+from tests.sql.oracle.deployment import BROKER, EXACTLY_ONCE, Deployment
+from tests.sql.oracle.model import MARKER, SECOND, START, Column, Query, Row, Source, Type
+from tests.sql.oracle.results import Values
+from tests.sql.oracle.scenario import SHORT_SESSIONS
 
 PARTITIONS = 6
 
@@ -90,7 +88,7 @@ def run(binary: str, servers: int, rows: list[Row], expected: dict[Query, list[V
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--packages", type=int, help="default: all")
     parser.add_argument("--servers", type=int, nargs="+", default=[1, 2], help="a run for each")
     options = parser.parse_args()

@@ -7,14 +7,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "support")]
-
-import corpus  # noqa: E402
-from postgres import Postgres  # noqa: E402
-from services import Platform  # noqa: E402
-from sql_oracle.batch import batch_results  # noqa: E402
-from sql_oracle.deployment import BROKER, EXACTLY_ONCE, Deployment  # noqa: E402
-from sql_oracle.model import DAY, HOUR, START, Column, Query, Relation, Row, Source, Type  # noqa: E402
+from tests.harness import corpus
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.sql.oracle.batch import batch_results
+from tests.sql.oracle.deployment import BROKER, EXACTLY_ONCE, Deployment
+from tests.sql.oracle.model import DAY, HOUR, START, Column, Query, Relation, Row, Source, Type
 
 PARTITIONS, SPAN = 12, 10 * DAY
 PACKAGES = Source(name="packages", is_table=False, partitions=PARTITIONS,
@@ -58,7 +57,7 @@ def read_index(limit: int | None) -> list[Row]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--packages", type=int, help="default: all")
     options = parser.parse_args()
     rows = read_index(options.packages)

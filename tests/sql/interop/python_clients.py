@@ -3,16 +3,14 @@
 import argparse
 import asyncio
 import json
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from ksql import KSQLAPI
+from ksql.errors import KSQLError
+from ksqldb import KSQLdbClient
 
-from ksql import KSQLAPI  # noqa: E402
-from ksql.errors import KSQLError  # noqa: E402
-from ksqldb import KSQLdbClient  # noqa: E402
-from services import Platform  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 EARLIEST = {"ksql.streams.auto.offset.reset": "earliest"}
 
@@ -61,7 +59,7 @@ def check_ksql_python_ng(url):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     with Platform(parser.parse_args().binary) as platform:
         server = platform.start("sql-server", {"ksql.streams.state.dir": f"{platform.folder}/state"})
         check_ksqldb(server.url)

@@ -14,7 +14,8 @@ import fastavro
 import grpc_tools
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from grpc_tools import protoc
-from kafka_wire import string
+
+from tests.harness.wire.kafka_wire import string
 
 PRIMITIVES = {"INTEGER": ">i", "BIGINT": ">q", "DOUBLE": ">d"}
 

@@ -14,14 +14,14 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from google.protobuf import text_format
 
-import records  # noqa: E402
-from google.protobuf import text_format  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from keyed_records import Record, batch_of, murmur2, records_in  # noqa: E402
-from services import Platform  # noqa: E402
-from waiting import until  # noqa: E402
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import until
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.keyed_records import Record, batch_of, murmur2, records_in
+from tests.sql.interop import records
 
 BROKER = {"group.initial.rebalance.delay.ms": 0, "auto.create.topics.enable": "false", "log.retention.ms": -1,
           "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
@@ -261,7 +261,7 @@ class Runner:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--only", default="", help="a regular expression for 'file name'")
     parser.add_argument("--goal", type=float, default=85, help="the percentage that must pass")
     options = parser.parse_args()

@@ -5,13 +5,12 @@ import argparse
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-from postgres import Postgres  # noqa: E402
-from services import Platform, services_program  # noqa: E402
-from sql_oracle.deployment import BROKER, EXACTLY_ONCE, Deployment  # noqa: E402
-from sql_oracle.scenario import LONG_SESSIONS, Arrival, Scenario, split  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, services_program
+from tests.harness.waiting import PATIENCE, until
+from tests.sql.oracle.deployment import BROKER, EXACTLY_ONCE, Deployment
+from tests.sql.oracle.scenario import LONG_SESSIONS, Arrival, Scenario, split
 
 # Every fetch takes this long, so a server stops while records are on their way through the repartition topics.
 SLOW_FETCHES: dict[str, object] = {"ksql.streams.consumer.fetch.min.bytes": 4_000_000, "ksql.streams.consumer.fetch.max.wait.ms": 1000}
@@ -61,7 +60,7 @@ def run(options: argparse.Namespace, database: Postgres, guarantee: dict[str, ob
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("old", type=Path, help="the folder with the earlier release's highwater and highwater-services")
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()
     with Postgres() as database:

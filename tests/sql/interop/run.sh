@@ -11,24 +11,24 @@ if [ ! -e build/interop/sql/complete ]; then
     ksql-python-ng==0.29.0.1 ksqldb==1.0.1
   touch build/interop/sql/complete
 fi
-$python tests/interop/sql/python_clients.py
-$python tests/interop/sql/nexmark_answers.py
+$python -m tests.sql.interop.python_clients
+$python -m tests.sql.interop.nexmark_answers
 if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
-  $python tests/interop/sql/oracle.py --seeds 20
-  $python tests/interop/sql/oracle.py --chains --seeds 500
-  $python tests/interop/sql/package_index.py
-  $python tests/interop/sql/package_chain.py
+  $python -m tests.sql.interop.oracle --seeds 20
+  $python -m tests.sql.interop.oracle --chains --seeds 500
+  $python -m tests.sql.interop.package_index
+  $python -m tests.sql.interop.package_chain
 else
   echo "NOT RUN: the comparisons with PostgreSQL, which need Debian's postgresql"
 fi
-$python tests/interop/sql/join_crashes.py
-if jars=$(tests/support/apache/jars.sh); then
-  $python tests/interop/sql/join_crashes.py --jars "$jars"
+$python -m tests.sql.interop.join_crashes
+if jars=$(tests/harness/apache/jars.sh); then
+  $python -m tests.sql.interop.join_crashes --jars "$jars"
 else
   echo "NOT RUN: the SQL server on Apache's brokers"
 fi
 if [ -n "$cases" ]; then
-  $python tests/interop/sql/rest_conformance.py "$cases"
+  $python -m tests.sql.interop.rest_conformance "$cases"
 else
   echo "NOT RUN: the REST cases, which need a folder"
 fi

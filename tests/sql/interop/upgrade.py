@@ -5,15 +5,14 @@ import argparse
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-from postgres import Postgres  # noqa: E402
-from services import Platform  # noqa: E402
-from sql_oracle.deployment import BROKER, Deployment  # noqa: E402
-from sql_oracle.model import Query  # noqa: E402
-from sql_oracle.scenario import LONG_SESSIONS, Arrival, Scenario, split  # noqa: E402
-from sql_oracle.topics import Topics  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
+from tests.sql.oracle.deployment import BROKER, Deployment
+from tests.sql.oracle.model import Query
+from tests.sql.oracle.scenario import LONG_SESSIONS, Arrival, Scenario, split
+from tests.sql.oracle.topics import Topics
 
 # Every fetch takes this long, so a query commits its sources well before it reads its repartition topics.
 SLOW_FETCHES = {"ksql.streams.consumer.fetch.min.bytes": 4_000_000, "ksql.streams.consumer.fetch.max.wait.ms": 15_000}
@@ -40,7 +39,7 @@ def replace_broker(deployment: Deployment, binary: str) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("old", type=Path, help="the folder with the earlier release's highwater and highwater-services")
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()
     # Earlier releases do not align the tasks before a repartition, so windows after one get long grace periods.

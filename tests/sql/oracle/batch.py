@@ -2,7 +2,7 @@
 
 import json
 
-from postgres import Postgres, literal
+from tests.harness.databases.postgres import Postgres, literal
 
 from .model import Query, Relation, Row, Scalar, Source
 

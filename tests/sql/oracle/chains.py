@@ -4,8 +4,8 @@ import concurrent.futures
 import random
 from collections.abc import Iterator, Sequence
 
-from postgres import Postgres
-from services import Platform, Service
+from tests.harness.databases.postgres import Postgres
+from tests.harness.services import Platform, Service
 
 from .deployment import BROKER
 from .inputs import generate_rows, generate_sources

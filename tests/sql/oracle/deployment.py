@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar
 
-from node import Settings
-from services import Platform, Service
-from waiting import PATIENCE, until
+from tests.harness.node import Settings
+from tests.harness.services import Platform, Service
+from tests.harness.waiting import PATIENCE, until
 
 from .model import DAY, LAST_MARKER, MARKER, START, Query, Row, Source, markers, writers
 from .results import Change, PushQuery, Values, change_of, difference, final_rows, is_marker

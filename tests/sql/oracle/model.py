@@ -4,7 +4,7 @@ import enum
 import json
 from dataclasses import dataclass, field
 
-from keyed_records import Record, murmur2
+from tests.harness.wire.keyed_records import Record, murmur2
 
 SECOND, MINUTE, HOUR, DAY = 1000, 60_000, 3_600_000, 86_400_000
 START = 1_700_006_400_000

@@ -5,8 +5,8 @@ import json
 import threading
 from collections.abc import Hashable, Iterable
 
-from keyed_records import Record
-from services import Http
+from tests.harness.services import Http
+from tests.harness.wire.keyed_records import Record
 
 from .model import MARKER, Query, Scalar
 

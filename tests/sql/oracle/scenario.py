@@ -8,9 +8,9 @@ import shutil
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from postgres import Postgres
-from services import Platform, Service
-from waiting import PATIENCE, until
+from tests.harness.databases.postgres import Postgres
+from tests.harness.services import Platform, Service
+from tests.harness.waiting import PATIENCE, until
 
 from .batch import batch_results
 from .deployment import BROKER, EXACTLY_ONCE, Deployment

@@ -7,11 +7,11 @@ import uuid
 from collections.abc import Iterable
 from typing import Any
 
-from group_client import Speaker
-from kafka_wire import crc32c
-from keyed_records import TRANSACTIONAL, Record, batch_of, offset_after, records_in, whole_batches
-from txn_client import CONCURRENT, Producer
-from waiting import PATIENCE, until
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import crc32c
+from tests.harness.wire.keyed_records import TRANSACTIONAL, Record, batch_of, offset_after, records_in, whole_batches
+from tests.harness.wire.txn_client import CONCURRENT, Producer
 
 from .model import Row, Source
 

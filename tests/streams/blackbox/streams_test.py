@@ -1,17 +1,12 @@
 """The streams library against a node: its runtime (streams_api.cc), and the commands of docs/streams.md on the installed library."""
 
-import os
 import re
 import unittest
-from pathlib import Path
 
-from doc_runner import DocTest
-
-from servers import Process
-from services import NO_RETENTION_CHECK
-
-TREE = Path(__file__).resolve().parents[2]
-BUILD = os.path.abspath(os.environ.get("HIGHWATER_BUILD", "build/release"))
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.paths import BUILD, DOCS, ROOT, built_program
+from tests.harness.servers import Process
+from tests.harness.services import NO_RETENTION_CHECK
 
 
 class Streams(DocTest):
@@ -20,16 +15,16 @@ class Streams(DocTest):
         self.servers = f"127.0.0.1:{self.dev(*(f'--override={key}={value}' for key, value in NO_RETENTION_CHECK.items())).port}"
 
     def test_the_runtime(self):
-        program = Process(["env", f"SERVERS={self.servers}", f"FOLDER={self.folder}", f"{BUILD}/bin/streams_api"], f"{self.folder}/api.log")
+        program = Process(["env", f"SERVERS={self.servers}", f"FOLDER={self.folder}", built_program("streams_api")], f"{self.folder}/api.log")
         self.addCleanup(program.kill)
         self.assertEqual(program.wait(900), 0, program.output)
 
     def test_the_documented_word_count(self):
-        page = (TREE / "docs/streams.md").read_text().replace("localhost:9092", self.servers)
+        page = (DOCS / "streams.md").read_text().replace("localhost:9092", self.servers)
         build, prepare, start, read = re.findall(r"(?s)```sh\n(.*?)```", page)
         for component in ("client", "streams"):
             self.shell(f"cmake --install {BUILD} --component {component} --prefix {self.folder}/installed")
-        self.shell(f"ln -s {TREE}/examples .; export CMAKE_PREFIX_PATH=$PWD/installed CXXFLAGS='-Wall -Wextra -Werror'\n"
+        self.shell(f"ln -s {ROOT}/examples .; export CMAKE_PREFIX_PATH=$PWD/installed CXXFLAGS='-Wall -Wextra -Werror'\n"
                    f"export CXX=$(command -v c++ || echo clang++-19)\n{build}")
         self.assertIn("Source topic 'lines' does not exist", self.shell(start, status=1))
         self.shell(prepare)

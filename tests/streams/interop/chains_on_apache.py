@@ -1,16 +1,13 @@
-"""The chains of tests/blackbox/streams_chain.cc on a broker of Apache Kafka."""
+"""The chains of tests/streams/blackbox/streams_chain.cc on a broker of Apache Kafka."""
 
 import argparse
 import os
 import subprocess
-import sys
 import tempfile
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-from clusters import BOTH, Cluster  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.harness.clusters import BOTH, Cluster
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import Apache
 
 BROKER = {"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1", "transaction.state.log.num.partitions": "1",
           "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1", "group.initial.rebalance.delay.ms": "0"}
@@ -18,8 +15,8 @@ BROKER = {"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
-    parser.add_argument("--program", default="build/release/bin/streams_api")
+    parser.add_argument("--binary", default=BINARY)
+    parser.add_argument("--program", default=built_program("streams_api"))
     parser.add_argument("--jars", required=True)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="highwater_streams_") as folder:

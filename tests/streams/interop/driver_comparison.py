@@ -10,6 +10,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from tests.harness.paths import built_program
+
 JAVA = Path(__file__).with_name("Scenarios.java")
 CASES = [
     ("reduce", "updates"),
@@ -46,7 +48,7 @@ def run(command, text):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--program", default="build/release/bin/streams_scenarios")
+    parser.add_argument("--program", default=built_program("streams_scenarios"))
     parser.add_argument("--jars", required=True)
     parser.add_argument("--seeds", type=int, default=20)
     parser.add_argument("--cache", help="a directory that keeps Apache's output")

@@ -4,10 +4,9 @@ import os
 import unittest
 from collections import Counter
 
-from sql_event_time_test import EXACTLY_ONCE, WINDOW, counts, ten_days
-from sql_event_time_test import EventTime as EventTimeTests
-from sql_server_test import EARLIEST, eventually
-from sql_topics import TopicsTest
+from tests.sql.blackbox.sql_event_time_test import EXACTLY_ONCE, WINDOW, EventTime as EventTimeTests, counts, ten_days
+from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
+from tests.sql.blackbox.sql_topics import TopicsTest
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 PER_STEP = 30_000

@@ -6,17 +6,15 @@ import collections
 import contextlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "support")]
-
-import corpus  # noqa: E402
-from clusters import Cluster, placements_of, placements_on  # noqa: E402
-from servers import Apache, Process  # noqa: E402
-from waiting import until  # noqa: E402
+from tests.harness import corpus
+from tests.harness.clusters import Cluster, placements_of, placements_on
+from tests.harness.paths import BINARY, built_program
+from tests.harness.servers import Apache, Process
+from tests.harness.waiting import until
 
 BROKER = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "min.insync.replicas": "2",
           "default.replication.factor": "3", "group.initial.rebalance.delay.ms": "0"}
@@ -94,8 +92,8 @@ class Run:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default="build/release/bin/highwater")
-    parser.add_argument("--program", default="build/release/bin/word_count_example")
+    parser.add_argument("--binary", default=BINARY)
+    parser.add_argument("--program", default=built_program("word_count_example"))
     parser.add_argument("--jars", help="run on Apache Kafka's brokers")
     parser.add_argument("--packages", type=int, help="default: all")
     options = parser.parse_args()

@@ -4,9 +4,9 @@ import base64
 import os
 import subprocess
 
-from certificates import RSA, Authority
-from servers import Server
-from waiting import PATIENCE
+from tests.harness.security.certificates import RSA, Authority
+from tests.harness.servers import Server
+from tests.harness.waiting import PATIENCE
 
 DOMAIN = "DC=corp,DC=test"
 PEOPLE = f"CN=Users,{DOMAIN}"

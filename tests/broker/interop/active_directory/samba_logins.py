@@ -4,17 +4,16 @@ import re
 import tempfile
 import time
 import unittest
-from pathlib import Path
 
-from samba_domain import DISABLED, DOMAIN, PEOPLE, URL, Domain, group, user
-from sasl_harness import SaslTest
-
-import group_rights
-from access_control import DENY, STANDARD_AUTHORIZER, Op
-from group_rights import ABSENT, PRESENT, acl, grant, look_up, may_write, own_groups
-from ldap_server import HANDLER
-from sasl_client import SCRAM
-from waiting import PATIENCE, until
+from tests.broker.interop.active_directory.samba_domain import DISABLED, DOMAIN, PEOPLE, URL, Domain, group, user
+from tests.harness.cases.sasl_case import SaslTest
+from tests.harness.paths import DOCS
+from tests.harness.security.ldap_server import HANDLER
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_rights
+from tests.harness.wire.access_control import DENY, STANDARD_AUTHORIZER, Op
+from tests.harness.wire.group_rights import ABSENT, PRESENT, acl, grant, look_up, may_write, own_groups
+from tests.harness.wire.sasl_client import SCRAM
 
 MECHANISMS = {SCRAM[0]: {"username": "node", "password": "node-secret"}, "PLAIN": {}}
 TEMPLATE, ACCOUNT, CREDENTIALS = "highwater.ldap.user.dn.template", "ldap.java.naming.security.principal", "ldap.java.naming.security.credentials"
@@ -36,7 +35,7 @@ class ActiveDirectory(SaslTest):
         cls.domain.change(ENTRIES)
 
     def start_with(self, changes=None):
-        page = (Path(__file__).parents[3] / "docs/identity-providers.md").read_text(encoding="utf-8")
+        page = (DOCS / "identity-providers.md").read_text(encoding="utf-8")
         recipe = dict(line.split("=", 1) for line in re.search(r"(?s)## Active Directory.*?```properties\n(.*?)```", page)[1].replace("example.com", "test").splitlines())
         node = self.start(MECHANISMS, recipe | {
             "ldap.java.naming.provider.url": URL, "ldap.ssl.truststore.location": self.domain.authority.certificate, CREDENTIALS: "kafka-secret",

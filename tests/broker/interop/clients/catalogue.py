@@ -16,6 +16,8 @@ import subprocess
 import sys
 import threading
 
+from tests.harness.paths import JARS_SCRIPT
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 CACHE = os.path.join(os.path.expanduser("~"), ".cache", "highwater", "clients")
 FETCH_SECONDS_MAX = 900
@@ -88,7 +90,8 @@ def python(client, folder):
         tool([os.path.join(folder, "bin", "pip"), "install", "-q", "-r", os.path.join(client.source, "requirements.txt")], HERE)
 
     once(folder, work)
-    return [os.path.join(folder, "bin", "python"), os.path.join(client.source, "main.py")]
+    # Without -B, the compiled files would change the hash of the sources.
+    return [os.path.join(folder, "bin", "python"), "-B", "-m", f"{__package__}.{client.name}.main"]
 
 
 def go(client, folder):
@@ -150,8 +153,7 @@ def rust(client, folder):
 
 
 def jars_of(line):
-    script = os.path.join(HERE, "..", "..", "support", "apache", "jars.sh")
-    run = subprocess.run([script] + line, capture_output=True, text=True, check=False)
+    run = subprocess.run([JARS_SCRIPT] + line, capture_output=True, text=True, check=False)
     if run.returncode != 0:
         raise Missing(run.stderr.strip())
     return run.stdout.strip()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every client library that people use, without groups: `clients.py --binary PATH [--apache] [--only NAME,NAME]`.
 
 Each client has its folder here with one small program (contract.py says what the programs speak) and a manifest that pins
@@ -19,15 +18,12 @@ import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "..", "support"))
-sys.path.insert(0, HERE)
-
-import contract  # noqa: E402
-from catalogue import CLIENTS, Missing, build  # noqa: E402
-from kafka_wire import Connection  # noqa: E402
-from node import Node  # noqa: E402
-from servers import Apache  # noqa: E402
+from tests.broker.interop.clients import contract
+from tests.broker.interop.clients.catalogue import CLIENTS, Missing, build
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, JARS_SCRIPT
+from tests.harness.servers import Apache
+from tests.harness.wire.kafka_wire import Connection
 
 CELLS = ["produce", "consume", "admin", "transactions"]
 TOPICS = ["none", "gzip", "snappy", "lz4", "zstd", "idempotent", "input", "transactions"]
@@ -142,7 +138,7 @@ def against(title, bootstrap, clients):
 
 
 def start_apache(folder):
-    jars = subprocess.run([os.path.join(HERE, "..", "..", "support", "apache", "jars.sh")], capture_output=True, text=True)
+    jars = subprocess.run([JARS_SCRIPT], capture_output=True, text=True)
     if jars.returncode != 0:
         print(f"NOT RUN clients against Apache: {jars.stderr.strip()}")
         return None
@@ -153,7 +149,7 @@ def start_apache(folder):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--binary", default="build/release/bin/highwater")
+    parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--apache", action="store_true", help="the same programs against Apache's broker too")
     parser.add_argument("--only", default="", help="names of clients, separated by commas")
     arguments = parser.parse_args()

@@ -11,9 +11,10 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import yaml
-from monitoring import ENTRYPOINT, PACKAGING, container_environment
-from servers import Process, free_port
-from waiting import PATIENCE, until
+
+from tests.harness.monitoring import ENTRYPOINT, PACKAGING, container_environment
+from tests.harness.servers import Process, free_port
+from tests.harness.waiting import PATIENCE, until
 
 
 def start(binary, compose, name, service, root, ports):

@@ -9,9 +9,9 @@ import time
 from pathlib import Path
 from urllib.parse import quote
 
-from monitoring import PACKAGING, MonitoredCluster, get
-from servers import Server, free_port
-from waiting import PATIENCE, until
+from tests.harness.monitoring import PACKAGING, MonitoredCluster, get
+from tests.harness.servers import Server, free_port
+from tests.harness.waiting import PATIENCE, until
 
 PORT = free_port()
 RULES = PACKAGING / "monitoring/alerts.yml"

@@ -4,7 +4,7 @@
 #   HIGHWATER_METRIC_NAMES      a table whose first column has the metrics that other projects' dashboards query
 #   HIGHWATER_COMPOSE_EXAMPLES  docker/examples of Apache Kafka's source
 set -euo pipefail
-cd "$(dirname "$0")/../../.."
+cd "$(dirname "$0")/../../../.."
 tools=$PWD/build/monitoring
 binary=$(realpath "${HIGHWATER:-build/release/bin/highwater}")
 if [ ! -e "$tools/complete" ]; then
@@ -14,9 +14,9 @@ if [ ! -e "$tools/complete" ]; then
     python/bin/pip install -q --disable-pip-version-check check-jsonschema==0.40.0 PyYAML==6.0.5 && touch complete) ||
     { echo "monitoring: NOT RUN, Prometheus or a Python package could not be downloaded"; exit 0; }
 fi
-export PATH=$tools/usr/bin:$tools/python/bin:$PATH PYTHONPATH=tests/support
+export PATH=$tools/usr/bin:$tools/python/bin:$PATH
 promtool check config packaging/monitoring/prometheus.yml
 promtool test rules packaging/monitoring/alerts_test.yml
 check-jsonschema --builtin-schema vendor.compose-spec packaging/monitoring/compose.yml
-python3 tests/interop/monitoring/compose_files.py "$binary"
-python3 tests/interop/monitoring/prometheus.py "$binary" "$@"
+python3 -m tests.broker.interop.monitoring.compose_files "$binary"
+python3 -m tests.broker.interop.monitoring.prometheus "$binary" "$@"

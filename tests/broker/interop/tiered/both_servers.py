@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A tiered cluster of Apache Kafka with Aiven's plug-in is taken over node by node and given back, with an unchanged server.properties:
 `both_servers.py --binary PATH --jars DIR --classes DIR --plug-in DIR [--transformed]`.
 
@@ -10,15 +9,14 @@ import os
 import sys
 from contextlib import closing
 
-from tiered_lab import CLUSTER, TOPIC, Lab, check_manifest
-
-from cell import run_alone
-from clusters import Cluster, placements_of
-from node import BOTH
-from rolling_takeover import NODES, SETTINGS, Operator, replace
-from servers import Apache
-from tiering import Partition, directory_store, encryption, intervals, objects_in, plug_in
-from waiting import PATIENCE, until
+from tests.broker.interop.rolling_takeover import NODES, SETTINGS, Operator, replace
+from tests.broker.interop.tiered.tiered_lab import CLUSTER, TOPIC, Lab, check_manifest
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.storage.tiering import Partition, directory_store, encryption, intervals, objects_in, plug_in
+from tests.harness.waiting import PATIENCE, until
 
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2], [3, 1, 2]]
 MOVING, ENTRIES = 3, 14_000

@@ -11,23 +11,34 @@ import unittest
 from contextlib import closing, suppress
 from pathlib import Path
 
-import tiered_lab  # noqa: F401 - sets the module path
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.storage.tiered_restore import rows_of, shown, tiered
+from tests.harness.storage.tiering import (
+    ALTER_CONFIGS,
+    EARLIEST,
+    LAST_UPLOADED,
+    LATEST,
+    LOCAL_START,
+    TIERED_TOPIC,
+    FetchError,
+    Partition,
+    directory_store,
+    encryption,
+    intervals,
+    objects_in,
+    plug_in,
+)
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls, on_cluster, succeed
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
+from tests.harness.wire.sasl_client import jaas
+from tests.harness.wire.txn_client import Producer
 
-from access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls, on_cluster, succeed
-from clusters import Cluster, placement_of
-from faulty_disk import FaultyDisk
-from group_client import Speaker
-from kafka_wire import Connection, delete_records, record_batch
-from node import Node
-from sasl_client import jaas
-from servers import free_port
-from tiered_restore import rows_of, shown, tiered
-from tiering import (ALTER_CONFIGS, EARLIEST, LAST_UPLOADED, LATEST, LOCAL_START, TIERED_TOPIC, FetchError, Partition, directory_store, encryption, intervals,
-                     objects_in, plug_in)
-from txn_client import Producer
-from waiting import PATIENCE, until
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 TOPIC, METADATA, CREATE_PARTITIONS, DAY_MS = "history", "__remote_log_metadata", 37, 86_400_000
 SMALL_SEGMENTS = TIERED_TOPIC | {"internal.segment.bytes": 4000}
 SETTINGS = intervals(50) | {"rlmm.config.remote.log.metadata.topic.num.partitions": 1, "remote.log.manager.task.retry.backoff.ms": 50,

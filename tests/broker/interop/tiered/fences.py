@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Apache Kafka with Aiven's plug-in continues on a node whose `__remote_log_metadata` has fences, claims and replaced segments:
 `fences.py --binary PATH --jars DIR --classes DIR --plug-in DIR`."""
 
@@ -6,14 +5,13 @@ import argparse
 import sys
 from pathlib import Path
 
-from tiered_lab import TOPIC
-
-from cell import run_alone
-from kafka_wire import Connection, delete_records, record_batch
-from node import Node
-from servers import Apache
-from tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, directory_store, intervals, objects_in, plug_in
-from waiting import PATIENCE, until
+from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.storage.tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, directory_store, intervals, objects_in, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 
 
 def run(binary: str, apache: Apache, folder: str, plug_in_jars: str) -> str:

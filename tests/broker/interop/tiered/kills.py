@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The package index in transactions on three nodes and MinIO, with 1 MiB segments and almost no local retention:
 `kills.py --binary PATH --jars DIR --classes DIR`.
 
@@ -10,17 +9,16 @@ import os
 import sys
 from contextlib import closing
 
-from tiered_lab import CLUSTER, SHORT_TIMEOUT, TOPIC, Lab, check_manifest, s3_store
-
-from cell import run_alone
-from clusters import Cluster
-from kafka_wire import Connection
-from node import BOTH
-from servers import Apache
-from targets import Minio
-from tiering import LAST_UPLOADED, LOCAL_START, intervals, plug_in
-from waiting import PATIENCE, until
-from word_count import await_in_sync
+from tests.broker.interop.tiered.tiered_lab import CLUSTER, SHORT_TIMEOUT, TOPIC, Lab, check_manifest, s3_store
+from tests.broker.interop.word_count import await_in_sync
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.storage.targets import Minio
+from tests.harness.storage.tiering import LAST_UPLOADED, LOCAL_START, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 VICTIMS = (None, 1, "store", 2, "store", 3, None)
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]

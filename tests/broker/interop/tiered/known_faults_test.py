@@ -10,19 +10,30 @@ from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
-from tiered_lab import SHORT_TIMEOUT, s3_store
+from tests.broker.interop.tiered.tiered_lab import SHORT_TIMEOUT, s3_store
+from tests.harness.clusters import CONTROLLER, Cluster, placement_of
+from tests.harness.monitoring import Scrape
+from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
+from tests.harness.storage.tiering import (
+    EARLIEST,
+    FETCH,
+    LAST_UPLOADED,
+    LATEST,
+    LOCAL_START,
+    TIERED_TOPIC,
+    Partition,
+    directory_store,
+    intervals,
+    objects_in,
+    plug_in,
+)
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led
+from tests.harness.wire.keyed_records import whole_batches
 
-from access_control import succeed
-from clusters import CONTROLLER, Cluster, placement_of
-from group_client import Speaker
-from kafka_wire import Connection, delete_records, produce_when_led
-from keyed_records import whole_batches
-from monitoring import Scrape
-from servers import free_port
-from tiering import EARLIEST, FETCH, LAST_UPLOADED, LATEST, LOCAL_START, TIERED_TOPIC, Partition, directory_store, intervals, objects_in, plug_in
-from waiting import PATIENCE, until
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 TOPIC, METADATA_TOPIC, ALTER_LOG_DIRS = "history", "__remote_log_metadata", 34
 BATCH_BYTES = 660  # of one record; six fill a segment
 SETTINGS = intervals(50) | SHORT_TIMEOUT | {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 300, "auto.leader.rebalance.enable": "false",

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What Apache Kafka has uploaded with Aiven's plug-in, compressed and encrypted, is restored into a new Highwater node. Apache Kafka then takes
 that node over and reads the restored topic: `restore_apache.py --binary PATH --jars DIR --classes DIR --plug-in DIR`."""
 
@@ -7,15 +6,14 @@ import os
 import sys
 from contextlib import closing
 
-from tiered_lab import TOPIC
-
-import corpus as corpora
-from cell import Conversation, run_alone
-from node import Node
-from servers import Apache
-from tiered_restore import rows_of, tiered
-from tiering import EARLIEST, LATEST, TIERED_TOPIC, Partition, directory_store, encryption, intervals, plug_in
-from waiting import PATIENCE, until
+from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.node import Node
+from tests.harness.servers import Apache
+from tests.harness.storage.tiered_restore import rows_of, tiered
+from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, Partition, directory_store, encryption, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
 
 ENTRIES = 3000
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The package index, with transactions and a consumer group, on three nodes and MinIO. All nodes are killed and their disks erased, and a new
 cluster is restored from the bucket: `restore_cluster.py --binary PATH --jars DIR --classes DIR`.
 
@@ -13,19 +12,18 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from tiered_lab import CLUSTER, TOPIC, s3_store
-
-import corpus as corpora
-from cell import Conversation, run_alone
-from clusters import Cluster, placements_of
-from kafka_wire import Connection
-from node import BOTH
-from servers import Apache
-from targets import Minio
-from tiered_restore import rows_of, tiered
-from tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, intervals, plug_in
-from waiting import PATIENCE, until
-from word_count import await_in_sync
+from tests.broker.interop.tiered.tiered_lab import CLUSTER, TOPIC, s3_store
+from tests.broker.interop.word_count import await_in_sync
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import Conversation, run_alone
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.node import BOTH
+from tests.harness.servers import Apache
+from tests.harness.storage.targets import Minio
+from tests.harness.storage.tiered_restore import rows_of, tiered
+from tests.harness.storage.tiering import LAST_UPLOADED, LATEST, TIERED_TOPIC, Partition, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 

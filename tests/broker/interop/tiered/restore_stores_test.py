@@ -7,19 +7,18 @@ import unittest
 import unittest.mock
 from contextlib import closing
 
-from tiered_lab import TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.storage.cloud_mocks import isolated
+from tests.harness.storage.emulators import Azurite, FakeGcs
+from tests.harness.storage.targets import Minio
+from tests.harness.storage.tiered_restore import committed_offset, rows_of, shown, tiered
+from tests.harness.storage.tiering import SUFFIXES, TIERED_TOPIC, Partition, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.kafka_wire import produce_when_led
 
-from cloud_mocks import isolated
-from emulators import Azurite, FakeGcs
-from group_client import Speaker, commit
-from kafka_wire import produce_when_led
-from node import Node
-from targets import Minio
-from tiered_restore import committed_offset, rows_of, shown, tiered
-from tiering import SUFFIXES, TIERED_TOPIC, Partition, intervals, plug_in
-from waiting import PATIENCE, until
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 VALUES = [b"%03d" % number * 200 for number in range(20)]
 COMMON = intervals(50) | {"highwater.remote.upload.interval.ms": 500, "offsets.topic.num.partitions": 1,
                           "rlmm.config.remote.log.metadata.topic.num.partitions": 1}

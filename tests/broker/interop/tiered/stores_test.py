@@ -6,31 +6,26 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 import unittest.mock
 import urllib.parse
 from pathlib import Path
 
-from tiered_lab import HERE, TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.connect.blackbox import connectors_iceberg_test as iceberg
+from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_mocks import Mock, losing_response, numbered
+from tests.harness.node import Node
+from tests.harness.paths import BINARY, built_program
+from tests.harness.services import Platform
+from tests.harness.storage.cloud_mocks import forwarding_to, isolated
+from tests.harness.storage.emulators import Azurite, FakeGcs
+from tests.harness.storage.targets import Minio
+from tests.harness.storage.tiering import PLUG_IN, SUFFIXES, TIERED_TOPIC, FetchError, Partition, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import delete_records, produce_when_led
 
-from cloud_mocks import forwarding_to, isolated
-from connector_lab import PLAIN, Lab, worker_settings
-from connector_mocks import Mock, losing_response, numbered
-from emulators import Azurite, FakeGcs
-from kafka_wire import delete_records, produce_when_led
-from node import Node
-from services import Platform
-from targets import Minio
-from tiering import PLUG_IN, SUFFIXES, TIERED_TOPIC, FetchError, Partition, intervals, plug_in
-from waiting import PATIENCE, until
-
-sys.path.append(os.path.join(HERE, "../../blackbox"))
-
-import connectors_iceberg_test as iceberg  # noqa: E402
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 CHUNK = 256 << 10
 
 
@@ -42,7 +37,7 @@ def setUpModule():  # noqa: N802
 
 class Contract(unittest.TestCase):
     def check(self, kind, url, **variables):
-        subprocess.run([os.path.join(os.path.dirname(BINARY), "object_store_test"), "--source-file=*/store_test.cc", "--minimal"], check=True,
+        subprocess.run([built_program("common_test"), "--module=common/object_store", "--source-file=*/store_test.cc", "--minimal"], check=True,
                        env=os.environ | {"STORE_KIND": kind, "STORE_URL": url} | variables, timeout=5 * PATIENCE)
 
     def test_s3(self):

@@ -3,20 +3,16 @@
 import itertools
 import json
 import os
-import sys
 from contextlib import closing
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path += [os.path.join(HERE, folder) for folder in ("..", "../connect", "../../support")]
-
-import corpus as corpora  # noqa: E402
-from access_control import succeed  # noqa: E402
-from cell import Conversation  # noqa: E402
-from clusters import Cluster, placements_of  # noqa: E402
-from group_client import Speaker  # noqa: E402
-from servers import Apache  # noqa: E402
-from tiering import ALTER_CONFIGS, LATEST, PLUG_IN, TIERED_TOPIC, Partition  # noqa: E402
-from waiting import PATIENCE, until  # noqa: E402
+from tests.harness import corpus as corpora
+from tests.harness.apache.interop_node import Conversation
+from tests.harness.clusters import Cluster, placements_of
+from tests.harness.servers import Apache
+from tests.harness.storage.tiering import ALTER_CONFIGS, LATEST, PLUG_IN, TIERED_TOPIC, Partition
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker
 
 TOPIC, GROUP_RESOURCE = "packages", 32
 # The objects of an interrupted upload are collected after two time-outs.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`highwater tiered verify` on 100,000 segments needs listings, and no request for each: `verify_many.py --binary PATH`.
 
 The records are written into `__remote_log_metadata` of a real node. The store is a mock of S3 that only lists, and counts its requests."""
@@ -17,13 +16,12 @@ from base64 import urlsafe_b64encode
 from collections import Counter
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from tiered_lab import TOPIC
-
-from kafka_wire import Connection, leader_of
-from node import Node
-from tiered_restore import rows_of, tiered
-from tiering import SUFFIXES, TIERED_TOPIC, Partition
-from waiting import PATIENCE, until
+from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.harness.node import Node
+from tests.harness.storage.tiered_restore import rows_of, tiered
+from tests.harness.storage.tiering import SUFFIXES, TIERED_TOPIC, Partition
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, leader_of
 
 SEGMENTS, SIZE, PAGE, MISSING = 100_000, 4096, 1000, 76_543
 METADATA, DESCRIBE = "__remote_log_metadata", 3

@@ -10,15 +10,14 @@ from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from tiered_lab import TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.storage.targets import Minio
+from tests.harness.storage.tiering import LOCAL_START, TIERED_TOPIC, FetchError, Partition, encryption, intervals, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import produce_when_led
 
-from kafka_wire import produce_when_led
-from node import Node
-from targets import Minio
-from tiering import LOCAL_START, TIERED_TOPIC, FetchError, Partition, encryption, intervals, plug_in
-from waiting import PATIENCE, until
-
-BINARY = os.environ.get("HIGHWATER", "build/release/bin/highwater")
 OUT_OF_RANGE = 1
 
 

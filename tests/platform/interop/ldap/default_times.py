@@ -1,9 +1,9 @@
 """The times that the manual states for a departure and for a directory that hangs, with the whole package index."""
 
-from harness import BINARY
 
-from company import Company, directory_entries, package_index
-from company_scenes import PATIENT_BROKER, PATIENT_SERVICE, PEOPLE, TEAMS, Departure, eventually, served_beside_waiting_users
+from tests.harness.paths import BINARY
+from tests.harness.security.ldap_platform import Company, directory_entries, package_index
+from tests.platform.support.ldap_scenarios import PATIENT_BROKER, PATIENT_SERVICE, PEOPLE, TEAMS, Departure, eventually, served_beside_waiting_users
 
 CROWD = [f"user{index}" for index in range(100)]
 PATHS = {"registry": "/subjects", "rest": "/topics", "connect": "/connectors", "sql-server": "/info", "console": "/api/topics"}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The services with Debian's slapd, at full size and with default times. Arguments select tests, as for unittest. HIGHWATER names the binary.
 set -euo pipefail
-cd "$(dirname "$0")/../../.."
+cd "$(dirname "$0")/../../../.."
 export HIGHWATER=${HIGHWATER:-$PWD/build/release/bin/highwater}
-[ $# -gt 0 ] || set -- teams_by_groups.TeamsByGroups default_times.DefaultTimes
-PYTHONPATH=tests/support:tests/blackbox:tests/interop/company exec python3 -B -m unittest "$@"
+[ $# -gt 0 ] || set -- tests.platform.interop.ldap.{teams_by_groups.TeamsByGroups,default_times.DefaultTimes}
+exec python3 -B -m unittest "$@"

@@ -1,10 +1,9 @@
 """teams_matrix_test.py with every user in the directory, and every ALLOW and DENY given to a group. Team b's groups are nested."""
 
-import teams_matrix_test
-from harness import BINARY
-
-from company import Company, directory_entries
-from schema_registry import ok
+from tests.harness.paths import BINARY
+from tests.harness.schema_registry import ok
+from tests.harness.security.ldap_platform import Company, directory_entries
+from tests.platform.blackbox import teams_matrix_test
 
 
 class TeamsByGroups(teams_matrix_test.TwoTeams):

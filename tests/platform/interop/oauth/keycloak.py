@@ -4,19 +4,19 @@ import os
 import re
 import subprocess
 import tempfile
-from pathlib import Path
 from types import SimpleNamespace
 
-import browser
-from downloads import installed
 from playwright.sync_api import expect
 
-from oauth_platform import INHERIT, OAuthPlatform, Pipeline, fetch_token, prefixed
-from servers import Server, free_port
-from services import Http
-from waiting import PATIENCE, until
+from tests.console.interop import browser
+from tests.harness.downloads import installed
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.security.oauth_platform import INHERIT, OAuthPlatform, Pipeline, fetch_token, prefixed
+from tests.harness.servers import Server, free_port
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
-PAGE = (Path(__file__).resolve().parents[3] / "docs/identity-providers.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "identity-providers.md").read_text(encoding="utf-8")
 TOKEN_SECONDS = 10
 
 
@@ -44,7 +44,7 @@ class Keycloak(browser.BrowserTest):
         assert registry_clients == {key: value for prefix in ("confluent.", "schema.registry.", "ksql.schema.registry.", "highwater.converter.")
                                     for key, value in prefixed(prefix, INHERIT).items()}
         cls.token_url = client["sasl.oauthbearer.token.endpoint.url"]
-        cls.platform = cls.enterClassContext(OAuthPlatform(browser.BINARY, broker | {"sasl.oauthbearer.clock.skew.seconds": 0},
+        cls.platform = cls.enterClassContext(OAuthPlatform(BINARY, broker | {"sasl.oauthbearer.clock.skew.seconds": 0},
                                                            client | {"security.protocol": "SASL_PLAINTEXT"}, console, console_port))
 
     @classmethod

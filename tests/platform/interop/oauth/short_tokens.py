@@ -8,10 +8,11 @@ import tempfile
 import time
 from types import SimpleNamespace
 
-import browser
 from playwright.sync_api import expect
 
-from oauth_platform import Pipeline, ShortTokens
+from tests.console.interop import browser
+from tests.harness.paths import BINARY, BUILD
+from tests.harness.security.oauth_platform import Pipeline, ShortTokens
 
 SECONDS = int(os.environ.get("SECONDS_TO_RUN", "300"))
 TOKEN_SECONDS, SCHEMA_SECONDS = 20, 15
@@ -28,7 +29,7 @@ class FiveMinutes(browser.BrowserTest):
     def setUpClass(cls):
         super().setUpClass()
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.platform = cls.enterClassContext(ShortTokens(browser.BINARY, "build/release", folder, ("ann",), TOKEN_SECONDS))
+        cls.platform = cls.enterClassContext(ShortTokens(BINARY, BUILD, folder, ("ann",), TOKEN_SECONDS))
         cls.console = SimpleNamespace(url=cls.platform.console_url)
 
     def log_in(self):

@@ -1,16 +1,13 @@
 """aiokafka: AIOKafkaProducer, AIOKafkaConsumer.assign, AIOKafkaAdminClient (whose alter_configs is the old, full one)."""
 
 import asyncio
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
+from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete
+from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 
-import contract  # noqa: E402
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition  # noqa: E402
-from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete  # noqa: E402
-from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType  # noqa: E402
-from contract import RECORDS, require  # noqa: E402
+from tests.broker.interop.clients import contract
+from tests.broker.interop.clients.contract import RECORDS, require
 
 BOOTSTRAP, PREFIX = contract.arguments()
 VARIANTS = ["none", "gzip", "snappy", "lz4", "zstd", "idempotent"]

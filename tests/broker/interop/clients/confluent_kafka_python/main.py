@@ -1,15 +1,12 @@
 """confluent-kafka-python: Producer, Consumer.assign, AdminClient."""
 
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
-import contract  # noqa: E402
-from confluent_kafka import OFFSET_BEGINNING, Consumer, IsolationLevel, KafkaError, KafkaException, Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic,  # noqa: E402
-                                   OffsetSpec, ResourceType)
-from contract import RECORDS, require  # noqa: E402
+from confluent_kafka import OFFSET_BEGINNING, Consumer, IsolationLevel, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, OffsetSpec, ResourceType
+
+from tests.broker.interop.clients import contract
+from tests.broker.interop.clients.contract import RECORDS, require
 
 BOOTSTRAP, PREFIX = contract.arguments()
 IN_ONE, UNWANTED = 100, b"of a transaction that was not committed"

@@ -1,14 +1,12 @@
 """kafka-python: KafkaProducer, KafkaConsumer.assign, KafkaAdminClient."""
 
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
-import contract  # noqa: E402
-from contract import RECORDS, require  # noqa: E402
-from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition  # noqa: E402
-from kafka.admin import ConfigResource, ConfigResourceType  # noqa: E402
+from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
+from kafka.admin import ConfigResource, ConfigResourceType
+
+from tests.broker.interop.clients import contract
+from tests.broker.interop.clients.contract import RECORDS, require
 
 BOOTSTRAP, PREFIX = contract.arguments()
 VARIANTS = ["none", "gzip", "snappy", "lz4", "zstd", "idempotent"]
